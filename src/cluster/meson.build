@@ -50,6 +50,7 @@ cluster_units = {
     'apply/apply_restores.cpp',
     'apply/apply_conversions.cpp',
     'apply/apply_staging.cpp',
+    'apply/apply_streams.cpp',
     'apply/apply_strong.cpp',
     'apply/apply_tables.cpp',
     'planning/bucket_edit.cpp',

@@ -6,6 +6,7 @@
 #include "cluster/apply/apply.hpp"
 #include "cluster/state/commands.hpp"
 #include "cluster/state/state.hpp"
+#include "cluster/state/tables.hpp"
 
 #include <string>
 #include <utility>
@@ -142,6 +143,12 @@ void restore_odd_voters(State& state, const Origin& origin);
 /// Error denied if keys with `prefix` belong to a table with deletion protection. A table that a
 /// restore has locked is exempt: it is that restore's unfinished copy.
 Status check_unprotected(const State& state, const std::string& bucket, const std::string& prefix);
+
+/// Stores a definition, and begins or ends its stream if that has changed. Call it after begin().
+void install_table(State& state, const std::string& bucket, TableDefinition table,
+                   const Origin& origin);
+/// Gives each stream of the bucket a successor, because changes may be lost. Call it after begin().
+void restart_streams(State& state, const std::string& bucket, const Origin& origin);
 
 Result<Applied> carry_out(State& state, const BeginRestore& restore, const Origin& origin);
 Result<Applied> carry_out(State& state, const EndRestore& restore, const Origin& origin);

@@ -380,6 +380,7 @@ Result<Applied> carry_out(State& state, const RecoverShards& recover, const Orig
         .append(" from ")
         .append(title(state, node));
   }
+  restart_streams(state, recover.name, origin);
   Applied applied = told(state, origin, std::move(what));
   restore_odd_voters(state, origin);
   return applied;

@@ -12,6 +12,9 @@
 namespace ouro::cluster::apply_parts {
 namespace {
 
+/// At least what install_table() adds to a definition with a new stream.
+constexpr std::size_t assigned_stream_bytes = 32;
+
 Status check_table_room(const State& state, const SetTable& set, const SharedTable& present) {
   if (present && set.definition.size() <= encode_table(*present).size()) return {};
   std::size_t count = 1;
@@ -32,6 +35,9 @@ Status check_table_room(const State& state, const SetTable& set, const SharedTab
 /// Shards know a table and its indexes by their ids, so what determines their rows is fixed.
 bool may_follow(const TableDefinition& present, const TableDefinition& next) {
   if (next.id != present.id || next.key != present.key || next.phase < present.phase) return false;
+  if (present.stream && next.stream && present.stream->id == next.stream->id &&
+      present.stream != next.stream)
+    return false;
   for (const TableIndex& before : present.indexes)
     for (const TableIndex& after : next.indexes)
       if (before.id == after.id && before.key != after.key) return false;
@@ -58,14 +64,25 @@ Result<SharedTable> next_table(const State& state, const SetTable& set,
   if (present && !present->deletion_protection && next->deletion_protection &&
       is_being_restored(state, set.bucket, set.name))
     return refuse(ErrorCode::busy, "table " + set.name + " is being restored: try again later");
+  if (next->stream && next->stream->created_ms == 0 &&
+      set.definition.size() + assigned_stream_bytes > TableLimits::definition_bytes)
+    return invalid("the definition of table " + set.name + " has no room for a stream");
   if (const Status room = check_table_room(state, set, present); !room) return room.error();
-  next->epoch = state.epoch + 1;
   return std::make_shared<const TableDefinition>(*std::move(next));
+}
+
+/// The end of a change is recorded by whichever request observes it, so it is not audited.
+bool is_progress(const TableDefinition& present, const TableDefinition& next) {
+  return (present.phase == TablePhase::creating && next.phase == TablePhase::active) ||
+         (present.stream_pending && !next.stream_pending && present.request == next.request);
 }
 
 const char* table_change_text(const SharedTable& present, const SharedTable& next) {
   if (!present) return " was created";
   if (!next) return " was deleted";
+  if (next->stream && !present->stream) return " has a new stream";
+  if (next->phase == present->phase && present->stream && !next->stream)
+    return " has ended its stream";
   if (next->phase == present->phase) return " was changed";
   return next->phase == TablePhase::deleting ? " is being deleted" : " is active";
 }
@@ -94,24 +111,26 @@ Result<Applied> carry_out(State& state, const SetTable& set, const Origin& origi
   if (strong == state.strong.end() || strong->second.phase != StrongPhase::active ||
       bucket(state, set.bucket).type != BucketType::dynamodb)
     return refuse(ErrorCode::not_found, "there is no bucket " + set.bucket + " of type dynamodb");
-  TableSet tables = state.tables.contains(set.bucket) ? *state.tables.at(set.bucket) : TableSet();
-  const SharedTable present = find_table(&tables, set.name);
+  const TableSet* const tables =
+      state.tables.contains(set.bucket) ? state.tables.at(set.bucket).get() : nullptr;
+  const SharedTable present = find_table(tables, set.name);
   const std::string title = "table " + set.name + " of bucket " + set.bucket;
   if ((present ? present->epoch : 0) != set.expected)
     return refuse(ErrorCode::stale_epoch, title + " was changed meanwhile: try again");
   const Result<SharedTable> next = next_table(state, set, present);
   if (!next) return next.error();
 
-  tables.epoch = begin(state);
-  if (*next)
-    tables.by_name[set.name] = *next;
-  else
-    tables.by_name.erase(set.name);
-  state.tables[set.bucket] = std::make_shared<const TableSet>(std::move(tables));
+  begin(state);
+  if (*next) {
+    install_table(state, set.bucket, **next, origin);
+  } else {
+    TableSet rest = *state.tables.at(set.bucket);
+    rest.epoch = state.epoch;
+    rest.by_name.erase(set.name);
+    state.tables[set.bucket] = std::make_shared<const TableSet>(std::move(rest));
+  }
   std::string what = title + table_change_text(present, *next);
-  // The end of a creation or deletion is recorded by whichever request observes it.
-  const bool observed = !*next || (present && present->phase == TablePhase::creating &&
-                                   (*next)->phase == TablePhase::active);
+  const bool observed = !*next || (present && is_progress(*present, **next));
   return observed ? untold(state, std::move(what)) : told(state, origin, std::move(what));
 }
 

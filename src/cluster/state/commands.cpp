@@ -3,6 +3,7 @@
 #include "base/feature.hpp"
 #include "cluster/state/edit_basis.hpp"
 #include "cluster/state/layouts.hpp"
+#include "cluster/state/tables.hpp"
 
 #include <algorithm>
 #include <array>
@@ -70,6 +71,13 @@ constexpr std::array<Kind, std::variant_size_v<CommandVariant>> kinds = {
      {"report_split", Feature::shard_growth},
      {"set_table", Feature::dynamodb},
      {"convert_bucket", Feature::conversions}}};
+
+bool uses_table_streams(const CommandBody& body) {
+  const auto* const set = std::get_if<SetTable>(&body);
+  if (set == nullptr) return false;
+  const Result<TableDefinition> table = decode_table(set->definition);
+  return table && table->has_stream_or_protection();
+}
 
 bool uses_regions(const CommandBody& body) {
   if (const auto* const join = std::get_if<Join>(&body))
@@ -168,6 +176,7 @@ Status check_level(const Command& command, std::uint32_t level) {
   const auto* const step = std::get_if<AutoStep>(&command.body);
   if (step != nullptr && !step->down.empty()) needed = Feature::absent_replicas;
   if (basis_in(command.body) != 0) needed = Feature::property_patches;
+  if (uses_table_streams(command.body)) needed = Feature::table_streams;
   return require(level, needed,
                  "the cluster is at feature level " + std::to_string(level) + ", and this");
 }

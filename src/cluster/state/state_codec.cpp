@@ -165,18 +165,24 @@ void holders_fields(auto& io, State& state) {
 }
 
 void table_set_fields(FieldEncoder& io, const std::shared_ptr<const TableSet>& tables) {
-  io(tables->epoch, tables->by_name.size());
+  io(tables->epoch, tables->by_name.size() + tables->ended_streams.size());
   for (const auto& [name, table] : tables->by_name) io(encode_table(*table));
+  for (const SharedTable& table : tables->ended_streams) io(encode_table(*table));
 }
 
 void table_set_fields(FieldDecoder<>& io, std::shared_ptr<const TableSet>& tables) {
   TableSet decoded;
   std::vector<std::string> definitions;
-  io(decoded.epoch, at_most(definitions, TableLimits::per_cluster));
+  io(decoded.epoch, at_most(definitions, TableLimits::per_cluster + TableLimits::ended_streams));
   for (const std::string& bytes : definitions) {
     const Result<TableDefinition> table = decode_table(bytes);
     io.require(table.has_value());
-    if (table) decoded.by_name[table->name] = std::make_shared<const TableDefinition>(*table);
+    if (!table) break;
+    auto shared = std::make_shared<const TableDefinition>(*table);
+    if (table->stream && table->stream->ended_ms != 0)
+      decoded.ended_streams.push_back(std::move(shared));
+    else
+      decoded.by_name[table->name] = std::move(shared);
   }
   tables = std::make_shared<const TableSet>(std::move(decoded));
 }

@@ -1,6 +1,7 @@
 #include "cluster/state/tables.hpp"
 
 #include "base/fields.hpp"
+#include "cluster/state/strong_bucket.hpp"
 
 #include <algorithm>
 #include <set>
@@ -20,12 +21,22 @@ void fields(auto& io, TableIndex& v) {
      at_most(v.included, TableLimits::projected_attributes), v.throughput, v.ready);
 }
 void fields(auto& io, TimeToLive& v) { io(v.attribute, fixed_width(v.id)); }
+void fields(auto& io, TableStream& v) {
+  io(fixed_width(v.id), at_most(v.view, StreamView::new_and_old_images), v.created_ms,
+     at_most(v.first_depth, depth_for(shards_max)), v.ended_ms);
+}
+void fields(auto& io, TableProtection& v) {
+  io(v.encrypted, v.kms_key, at_most(v.recovery_days, TableLimits::recovery_days));
+}
 void fields(auto& io, TableDefinition& v) {
   io(format_byte(1), v.name, fixed_width(v.id), fixed_width(v.epoch),
      at_most(v.phase, TablePhase::deleting), v.key,
      at_most(v.indexes, TableLimits::global_indexes + TableLimits::local_indexes), v.ttl,
      v.created_us, v.pay_per_request, v.throughput, v.table_class, v.deletion_protection,
      map_of(v.tags, TableLimits::tags), fixed_width(v.request));
+  if (!io.trailing(v.has_stream_or_protection())) return;
+  io(v.protection, v.stream, v.latest_stream_ms, v.stream_pending);
+  io.require(v.has_stream_or_protection());
 }
 
 namespace {
@@ -54,6 +65,8 @@ std::string problem_with_table(const TableDefinition& table) {
     return "a malformed id or key";
   if (table.ttl && (!ids.insert(table.ttl->id).second || !is_attribute_name(table.ttl->attribute)))
     return "a malformed TTL";
+  if (table.stream && !ids.insert(table.stream->id).second) return "a malformed stream";
+  if (table.protection.kms_key.size() > TableLimits::kms_key_bytes) return "a malformed KMS key";
   std::set<std::string_view> names;
   std::size_t local = 0;
   std::size_t projected = 0;
@@ -83,6 +96,10 @@ std::string problem_with_table(const TableDefinition& table) {
 
 }  // namespace
 
+bool TableDefinition::has_stream_or_protection() const {
+  return protection != TableProtection() || stream || latest_stream_ms != 0 || stream_pending;
+}
+
 const TableIndex* TableDefinition::index(std::string_view index_name) const {
   const auto found = std::ranges::find(indexes, index_name, &TableIndex::name);
   return found == indexes.end() ? nullptr : &*found;
@@ -92,6 +109,20 @@ SharedTable find_table(const TableSet* tables, std::string_view name) {
   if (tables == nullptr) return nullptr;
   const auto found = tables->by_name.find(name);
   return found == tables->by_name.end() ? nullptr : found->second;
+}
+
+SharedTable find_stream(const TableSet* tables, std::uint64_t id) {
+  if (tables == nullptr) return nullptr;
+  for (const auto& [name, table] : tables->by_name)
+    if (table->stream && table->stream->id == id) return table;
+  for (const SharedTable& table : tables->ended_streams)
+    if (table->stream->id == id) return table;
+  return nullptr;
+}
+
+bool has_expired(const TableStream& stream, std::uint64_t now_ms) {
+  return stream.ended_ms != 0 &&
+         now_ms > stream.ended_ms + static_cast<std::uint64_t>(stream_retention.count());
 }
 
 bool is_table_name(std::string_view name) {

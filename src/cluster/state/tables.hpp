@@ -4,6 +4,7 @@
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -26,7 +27,13 @@ struct TableLimits {
   static constexpr std::size_t tags = 50;
   static constexpr std::size_t definition_bytes = std::size_t{64} << 10;  ///< Encoded.
   static constexpr std::size_t cluster_bytes = std::size_t{4} << 20;      ///< Of all definitions.
+  static constexpr std::size_t ended_streams = 1000;                      ///< In the cluster.
+  static constexpr std::size_t kms_key_bytes = 2048;
+  static constexpr unsigned recovery_days = 35;
 };
+
+/// For how long the records of a stream, and a stream that has ended, can be read.
+constexpr std::chrono::milliseconds stream_retention = std::chrono::hours(24);
 
 /// The values are DynamoDB's names of the types.
 enum class KeyType : char { string = 'S', number = 'N', binary = 'B' };
@@ -84,6 +91,36 @@ struct TimeToLive {
   bool operator==(const TimeToLive&) const = default;
 };
 
+enum class StreamView : std::uint8_t { keys_only, new_image, old_image, new_and_old_images };
+
+/// A stream of a table's changes. The log assigns all but its id and view.
+struct TableStream {
+  std::uint64_t id = 0;  ///< Random and not 0.
+  StreamView view = StreamView::keys_only;
+  /// Milliseconds since 1970. It is the stream's label, and ascends among those of a table name.
+  std::uint64_t created_ms = 0;
+  unsigned first_depth = 0;    ///< No shard had a lower depth at its creation.
+  std::uint64_t ended_ms = 0;  ///< Not 0 exactly in TableSet::ended_streams.
+
+  [[nodiscard]] bool has_old_images() const {
+    return view == StreamView::old_image || view == StreamView::new_and_old_images;
+  }
+  [[nodiscard]] bool has_new_images() const {
+    return view == StreamView::new_image || view == StreamView::new_and_old_images;
+  }
+
+  bool operator==(const TableStream&) const = default;
+};
+
+/// What a table requires of the cluster. These settings turn nothing on.
+struct TableProtection {
+  bool encrypted = false;
+  std::string kms_key{};       ///< Never used. Empty unless `encrypted`.
+  unsigned recovery_days = 0;  ///< 0: no point-in-time recovery.
+
+  bool operator==(const TableProtection&) const = default;
+};
+
 enum class TablePhase : std::uint8_t {
   creating,  ///< Not every shard is known to have logged it.
   active,
@@ -105,7 +142,14 @@ struct TableDefinition {
   bool deletion_protection = false;
   std::map<std::string, std::string> tags{};
   std::uint64_t request = 0;  ///< Identifies the last request that changed it, for its retries.
+  TableProtection protection{};
+  std::optional<TableStream> stream{};
+  std::uint64_t latest_stream_ms = 0;  ///< The label of its last stream, even an ended one, or 0.
+  /// Not every shard is known to have logged that a stream began or ended. The log sets it.
+  bool stream_pending = false;
 
+  /// Whether it needs Feature::table_streams.
+  [[nodiscard]] bool has_stream_or_protection() const;
   /// Null if there is none.
   [[nodiscard]] const TableIndex* index(std::string_view index_name) const;
 
@@ -118,10 +162,19 @@ using SharedTable = std::shared_ptr<const TableDefinition>;
 struct TableSet {
   Epoch epoch = 0;  ///< Of its last change.
   std::map<std::string, SharedTable, std::less<>> by_name{};
+  /// Oldest first. Each has only its table's name, id and key, the stream, and the epoch of its
+  /// end.
+  std::vector<SharedTable> ended_streams{};
 };
 
 /// Null if there is no such table, or `tables` is null.
 [[nodiscard]] SharedTable find_table(const TableSet* tables, std::string_view name);
+
+/// The definition with this stream, which may have ended. Null likewise. Takes linear time.
+[[nodiscard]] SharedTable find_stream(const TableSet* tables, std::uint64_t id);
+
+/// Whether the stream has ended so long ago that all its records have expired.
+[[nodiscard]] bool has_expired(const TableStream& stream, std::uint64_t now_ms);
 
 /// Whether a table or an index may have this name.
 [[nodiscard]] bool is_table_name(std::string_view name);

@@ -200,6 +200,8 @@ enum class Feature : std::uint16_t {
   table_streams,
   /// The metadata records conversions of buckets, and nodes list the requests that they remember.
   conversions,
+  /// Nodes serve changes to a backup follower, record its report, and restore only missing keys.
+  continuous_backup,
 };
 
 /// The lowest level at which `feature` may be used.

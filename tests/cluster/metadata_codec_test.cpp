@@ -82,7 +82,8 @@ std::vector<CommandBody> every_command() {
           GrowShards{"b", 3, 2},
           ReportSplit{"b", 1, 3, 2},
           SetTable{"b", "t", 3, "d"},
-          ConvertBucket{"b", 7, ConversionStep::fence, {}, 0, {9, true, false}}};
+          ConvertBucket{"b", 7, ConversionStep::fence, {}, 0, {9, true, false}},
+          RecordFollower{FollowerRecord{"/d", 4, {{"b", {1, 2, 3}}}}}};
 }
 
 State busy_state() {

@@ -1,4 +1,4 @@
-// The record of the cluster's last successful backup.
+// The records of the cluster's last successful backup and of its backup follower.
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/rules.hpp"
 
@@ -34,14 +34,28 @@ bool has_url_credentials(std::string_view destination) {
   return rest.find('@') != rest.npos && rest.find_first_of(":@") < rest.find('/');
 }
 
+Status check_backup_destination(std::string_view destination) {
+  if (has_url_credentials(destination))
+    return invalid("the backup's destination must not contain credentials");
+  return check_backup_text("destination", destination, StateLimits::backup_destination_bytes);
+}
+
+Status check_follower_record(const FollowerRecord& follower) {
+  if (follower.buckets.size() > StateLimits::followed_buckets)
+    return invalid("a follower can report at most " +
+                   std::to_string(StateLimits::followed_buckets) + " buckets");
+  for (const auto& [name, bucket] : follower.buckets) {
+    if (Status named = check_bucket_name(name); !named) return named;
+    if (bucket.latest_us < bucket.earliest_us)
+      return invalid("the interval of bucket " + name + " cannot end before it begins");
+  }
+  return check_backup_destination(follower.destination);
+}
+
 Status check_backup_record(const BackupRecord& backup) {
   Status checked = check_backup_text("id", backup.id, StateLimits::backup_id_bytes);
-  if (checked)
-    checked =
-        check_backup_text("destination", backup.destination, StateLimits::backup_destination_bytes);
+  if (checked) checked = check_backup_destination(backup.destination);
   if (!checked) return checked;
-  if (has_url_credentials(backup.destination))
-    return invalid("the backup's destination must not contain credentials");
   if (backup.finished_us < backup.started_us)
     return invalid("the backup cannot finish before it starts");
   return {};
@@ -65,6 +79,19 @@ Result<Applied> carry_out(State& state, const RecordBackup& record, const Origin
   if (state.last_backup == backup) return already(state, std::move(what));
   begin(state);
   state.last_backup = backup;
+  return untold(state, std::move(what));
+}
+
+Result<Applied> carry_out(State& state, const RecordFollower& record, const Origin& /*origin*/) {
+  std::string what = "the report of the backup follower is cleared";
+  if (record.follower) {
+    if (const Status checked = check_follower_record(*record.follower); !checked)
+      return checked.error();
+    what = "the backup follower to " + record.follower->destination + " has reported";
+  }
+  if (state.follower == record.follower) return already(state, std::move(what));
+  begin(state);
+  state.follower = record.follower;
   return untold(state, std::move(what));
 }
 

@@ -73,6 +73,7 @@ Result<Applied> carry_out(State& state, const SetNodeKey& set, const Origin& ori
 Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& origin);
 Result<Applied> carry_out(State& state, const SetFeatureLevel& feature, const Origin& origin);
 Result<Applied> carry_out(State& state, const RecordBackup& record, const Origin& origin);
+Result<Applied> carry_out(State& state, const RecordFollower& record, const Origin& origin);
 
 Result<Applied> carry_out(State& state, const StageLeave& leave, const Origin& origin);
 Result<Applied> carry_out(State& state, const StageReplace& replace, const Origin& origin);

@@ -70,7 +70,8 @@ constexpr std::array<Kind, std::variant_size_v<CommandVariant>> kinds = {
      {"grow_shards", Feature::shard_growth},
      {"report_split", Feature::shard_growth},
      {"set_table", Feature::dynamodb},
-     {"convert_bucket", Feature::conversions}}};
+     {"convert_bucket", Feature::conversions},
+     {"record_follower", Feature::continuous_backup}}};
 
 bool uses_table_streams(const CommandBody& body) {
   const auto* const set = std::get_if<SetTable>(&body);

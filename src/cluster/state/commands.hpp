@@ -404,6 +404,11 @@ struct ConvertBucket {
   RetryFence fence{};         ///< For `fence`.
 };
 
+/// Replaces or clears State::follower.
+struct RecordFollower {
+  std::optional<FollowerRecord> follower{};
+};
+
 using CommandVariant =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
@@ -413,7 +418,7 @@ using CommandVariant =
                  RenameRegion, LoseRegion, BeginRestore, EndRestore, ReplaceBucket, CreateIndex,
                  DropIndex, DeferShardMoves, Settled, SetFallbackNodes, SetAutopilot, AutoStep,
                  ClaimName, MarkSingleCopy, SuspendMark, AdmitMember, RetireMembers, GrowShards,
-                 ReportSplit, SetTable, ConvertBucket>;
+                 ReportSplit, SetTable, ConvertBucket, RecordFollower>;
 
 /// One of the commands. Its special members are defined out of line, because those of so large a
 /// variant take seconds to compile in each unit that uses them.

@@ -77,6 +77,13 @@ void fields(auto& io, BucketProperties& v) {
 
 void fields(auto& io, RetryFence& v) { io(v.birth, v.lists_opaque, v.lists_sessions); }
 
+void fields(auto& io, FollowedBucket& v) { io(v.generation, v.earliest_us, v.latest_us); }
+
+void fields(auto& io, FollowerRecord& v) {
+  io(at_most(v.destination, StateLimits::backup_destination_bytes), v.reported_us,
+     map_of(v.buckets, StateLimits::followed_buckets, at_most(StateLimits::bucket_name_bytes)));
+}
+
 void fields(auto& io, BackupRecord& v) {
   io(at_most(v.id, StateLimits::backup_id_bytes),
      at_most(v.destination, StateLimits::backup_destination_bytes), v.started_us, v.finished_us,

@@ -37,6 +37,7 @@ struct StateLimits {
   static constexpr std::size_t what_bytes = 1024;
   static constexpr std::size_t backup_id_bytes = 128;
   static constexpr std::size_t backup_destination_bytes = 512;
+  static constexpr std::size_t followed_buckets = 1000;
   static constexpr std::size_t members = 4096;         ///< That are not removed.
   static constexpr std::size_t bucket_names = 100000;  ///< With those of dropped buckets.
   static constexpr std::size_t held = 100;             ///< Buckets that are being configured.
@@ -235,6 +236,24 @@ struct BackupRecord {
   bool operator==(const BackupRecord&) const = default;
 };
 
+/// The newest interval of times to which a bucket can be restored, in microseconds since 1970.
+struct FollowedBucket {
+  std::uint64_t generation = 0;
+  std::uint64_t earliest_us = 0;  ///< 0: it has been waiting for a base backup since `latest_us`.
+  std::uint64_t latest_us = 0;
+
+  bool operator==(const FollowedBucket&) const = default;
+};
+
+/// The last report of `ouro backup follow`.
+struct FollowerRecord {
+  std::string destination{};  ///< Without credentials.
+  std::uint64_t reported_us = 0;
+  std::map<std::string, FollowedBucket, std::less<>> buckets{};
+
+  bool operator==(const FollowerRecord&) const = default;
+};
+
 /// The moment at which a restore took locks.
 struct RestoreRecord {
   std::uint64_t restore = 0;
@@ -319,6 +338,7 @@ struct State {
   ChunkedMap<std::shared_ptr<const TableSet>> tables;
   std::map<std::string, Conversion, std::less<>> conversions{};  ///< By bucket.
   ChunkedMap<RetryFence> retry_fences{};  ///< Of the converted buckets, until they are dropped.
+  std::optional<FollowerRecord> follower{};
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

@@ -198,13 +198,13 @@ void absences_fields(auto& io, AutopilotState& autopilot) {
     if (io.decoding && autopilot.out.contains(node)) autopilot.out[node].sick = true;
 }
 
-bool has_conversions(const State& state) {
-  return !state.conversions.empty() || !state.retry_fences.empty();
+bool has_conversions_or_later(const State& state) {
+  return !state.conversions.empty() || !state.retry_fences.empty() || state.follower.has_value();
 }
 
 void autopilot_and_tables_fields(auto& io, State& state) {
   const bool has_absences =
-      has_conversions(state) || state.autopilot.intended_owners != 0 ||
+      has_conversions_or_later(state) || state.autopilot.intended_owners != 0 ||
       !state.autopilot.absent.empty() ||
       std::ranges::any_of(state.autopilot.out, [](const auto& out) { return out.second.sick; });
   const bool has_tables = has_absences || !state.tables.empty();
@@ -213,9 +213,10 @@ void autopilot_and_tables_fields(auto& io, State& state) {
     io(map_of(state.tables, StateLimits::bucket_names, bucket_name_field,
               [&io](auto& tables) { table_set_fields(io, tables); }));
   if (io.trailing(has_absences)) absences_fields(io, state.autopilot);
-  if (io.trailing(has_conversions(state)))
+  if (io.trailing(has_conversions_or_later(state)))
     io(map_of(state.conversions, conversions_max, bucket_name_field),
        map_of(state.retry_fences, StateLimits::bucket_names, bucket_name_field));
+  if (io.trailing(state.follower.has_value())) io(state.follower);
 }
 
 Error damaged(const std::string& why) {
@@ -233,7 +234,7 @@ void fields(auto& io, State& state) {
      map_of(state.buckets, StateLimits::bucket_names, bucket_name_field), state.next_generation,
      state.feature_level, at_most(state.audit, StateLimits::audit), state.closing);
   const bool has_holders =
-      has_conversions(state) || !state.tables.empty() || state.holders.changed_at != 0;
+      has_conversions_or_later(state) || !state.tables.empty() || state.holders.changed_at != 0;
   const bool has_outcomes = has_holders || !state.ended_changes.empty();
   const bool has_losses = has_outcomes || !state.losses.empty();
   const bool indexed = has_losses || !state.indexes.empty();

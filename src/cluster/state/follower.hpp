@@ -1,0 +1,37 @@
+// What the report of the backup follower says about a cluster. Pure code.
+#pragma once
+
+#include "cluster/state/state.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+namespace ouro::cluster {
+
+/// The alert OuroBackupFollowerLags has the same threshold.
+constexpr std::chrono::seconds follower_lag_max = std::chrono::minutes(5);
+
+/// Null unless the follower has reported the bucket's current generation.
+inline const FollowedBucket* followed_bucket(const State& state, const std::string& name) {
+  if (!state.follower) return nullptr;
+  const auto found = state.follower->buckets.find(name);
+  if (found == state.follower->buckets.end()) return nullptr;
+  return found->second.generation == bucket(state, name).generation ? &found->second : nullptr;
+}
+
+/// Zero if another clock has dated `time_us` after `now_us`.
+inline std::chrono::seconds seconds_since(std::uint64_t time_us, std::uint64_t now_us) {
+  return std::chrono::seconds((now_us - std::min(now_us, time_us)) / 1'000'000);
+}
+
+/// The age of the report, or of the slowest bucket's newest restorable time if that is older.
+inline std::chrono::seconds follower_lag(const FollowerRecord& follower, std::uint64_t now_us) {
+  std::uint64_t oldest = follower.reported_us;
+  for (const auto& [name, followed] : follower.buckets)
+    oldest = std::min(oldest, followed.latest_us);
+  return seconds_since(oldest, now_us);
+}
+
+}  // namespace ouro::cluster

@@ -2011,7 +2011,7 @@ components:
         birth: { $ref: "#/components/schemas/Count" }
         request_id: { type: string }
         trace_id: { type: string, pattern: "^[0-9a-f]{32}$", description: The trace ID if the request had a traceparent. }
-    Verb: { enum: [read, write, delete, list, watch, lock, bucket_admin, monitor, metrics, cluster, backup, auth, route] }
+    Verb: { enum: [read, write, delete, list, watch, lock, bucket_admin, monitor, metrics, cluster, backup, auth, route, history] }
     Pending: { type: array, items: { type: string }, description: "In the response to a change: the nodes that have not applied it." }
     Grant:
       type: object

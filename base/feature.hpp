@@ -196,6 +196,8 @@ enum class Feature : std::uint16_t {
   absent_replicas,
   /// Shard leaders enforce restore locks.
   shard_restore_locks,
+  /// Buckets retain their changes for a set time, with commit stamps and old values.
+  history,
   /// Tables have streams, and settings for encryption and point-in-time recovery.
   table_streams,
   /// The metadata records conversions of buckets, and nodes list the requests that they remember.

@@ -29,10 +29,11 @@ void remove_covered(std::vector<std::string>& prefixes) {
 GrantSet::GrantSet(std::span<const cluster::Grant> grants) {
   for (const cluster::Grant& grant : grants) {
     verbs_.add(grant.verbs);
-    for (std::size_t i = 0; i < bucket_verb_count; ++i) {
-      if (!grant.verbs.has_any(static_cast<Verb>(i))) continue;
+    for (std::size_t i = 0; i < cluster::verb_count; ++i) {
+      const auto verb = static_cast<Verb>(i);
+      if (!grant.verbs.has_any(verb) || cluster::cluster_verbs.has_any(verb)) continue;
       BucketGrants& bucket = buckets_[grant.bucket];
-      bucket.verbs.add(static_cast<Verb>(i));
+      bucket.verbs.add(verb);
       bucket.prefixes[i].push_back(grant.prefix);
     }
   }
@@ -90,7 +91,7 @@ bool GrantSet::allows_range(Verb verb, std::string_view bucket, const KeyRange& 
 bool GrantSet::covers(const GrantSet& other) const {
   if (!verbs_.has_all(other.verbs_)) return false;
   for (const auto& [name, bucket] : other.buckets_)
-    for (std::size_t i = 0; i < bucket_verb_count; ++i)
+    for (std::size_t i = 0; i < cluster::verb_count; ++i)
       for (const std::string& prefix : bucket.prefixes[i])
         if (!allows_key(static_cast<Verb>(i), name, prefix)) return false;
   return true;

@@ -50,10 +50,9 @@ class GrantSet {
  private:
   /// Sorted, and none begins with another: so at most one matches a key.
   using Prefixes = std::vector<std::string>;
-  static constexpr std::size_t bucket_verb_count = static_cast<std::size_t>(Verb::bucket_admin) + 1;
   struct BucketGrants {
     Verbs verbs;
-    std::array<Prefixes, bucket_verb_count> prefixes;
+    std::array<Prefixes, cluster::verb_count> prefixes;
   };
 
   /// The shortest granted prefix of `key`; null if there is none.

@@ -72,6 +72,11 @@ void add_properties(Json& object, const BucketProperties& properties) {
   object["siblings_max"] = properties.siblings_max;
   object["value_max"] = properties.value_max;
   object["placement"] = properties.placement;
+  // Clients send the properties back, and a node of release 0.5.0 rejects these.
+  if (properties.history_seconds != 0) object["history"] = properties.history_seconds;
+  if (properties.history_mib != 0) object["history_mib"] = properties.history_mib;
+  if (properties.old_values) object["old_values"] = true;
+  if (properties.aws_settings == cluster::AwsSettings::record) object["aws_settings"] = "record";
 }
 
 /// Numbers that are too large stay too large, for the cluster to refuse.
@@ -109,6 +114,10 @@ void read_words(JsonReader& reader, BucketProperties& properties) {
     if (!durability) reader.fail("\"durability\" must be disk, os or memory");
     properties.durability = durability.value_or(cluster::Durability::disk);
   }
+  if (reader.is_text("aws_settings", "record"))
+    properties.aws_settings = cluster::AwsSettings::record;
+  else if (reader.has("aws_settings") && !reader.is_text("aws_settings", "enforce"))
+    reader.fail("\"aws_settings\" must be enforce or record");
   if (reader.has("placement")) properties.placement = reader.text("placement");
 }
 
@@ -162,6 +171,14 @@ void read_shards(JsonReader& reader, const cluster::State& state, const BucketPr
   }
   read_count(reader, "shards", properties.shards);
   read_count(reader, "shard_mib", properties.shard_mib);
+}
+
+/// Call it after read_shards(): the watches that it enables leave the default of `shard_mib` alone.
+void read_history(JsonReader& reader, BucketProperties& properties) {
+  if (reader.has("history")) properties.history_seconds = reader.number("history");
+  read_count(reader, "history_mib", properties.history_mib);
+  read_flag(reader, "old_values", properties.old_values);
+  if (properties.history_seconds != 0 || properties.old_values) properties.watch = true;
 }
 
 /// Null counts as the empty string.
@@ -232,6 +249,7 @@ Checked<BucketProperties> read_properties(JsonReader& reader, const cluster::Sta
   if (reader.has("quota")) properties.quota = reader.number("quota");
   read_words(reader, properties);
   read_shards(reader, state, present, properties);
+  read_history(reader, properties);
   const bool has_default_n = properties.n == state.defaults.configured_n();
   read_layout(reader, state, properties, of_defaults && has_default_n);
   const bool names_regions = reader.has("regions");
@@ -399,6 +417,8 @@ Checked<Edited<BucketProperties>> parse_bucket_edit(std::string_view body,
                                     {{"quota", present.quota, stored.quota},
                                      {"value_max", present.value_max, stored.value_max},
                                      {"siblings_max", present.siblings_max, stored.siblings_max}});
+  if (present.watch && stored.watch && reader.has("watch") && !reader.flag("watch"))
+    edited.warnings.emplace_back("watch stays on while history or old_values is set");
   return edited;
 }
 

@@ -21,6 +21,8 @@ class ReplicaChanges final : public ChangeSource {
     batch.events.reserve(changes.events.size());
     for (kv::ChangeEvent& event : changes.events) batch.events.push_back({std::move(event)});
     batch.resync = changes.resync;
+    batch.listed = changes.listed;
+    batch.resolved = changes.resolved;
     batch.ended = std::move(changes.ended);
     if (changes.failure) batch.problem = problem_of(*changes.failure);
     co_return batch;

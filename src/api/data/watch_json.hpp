@@ -24,6 +24,9 @@ struct ChangeBatch {
   /// Why the watch cannot continue here. If `ended` is set too, a stream reports that and a long
   /// poll reports this.
   std::optional<Problem> problem;
+  bool listed = false;    ///< As in kv::Changes.
+  WallTime resolved = 0;  ///< As in kv::Changes.
+  WallTime clock = 0;     ///< In a strong bucket, the highest clock of the cursor's positions.
 };
 
 /// For each event "event: put|delete" and its data; "resync" and "end" where there is one.

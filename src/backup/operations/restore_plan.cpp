@@ -66,6 +66,11 @@ Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes
                       "does not grow by size",
                       feature_level, bucket.name, fixed_shards_max));
   }
+  for (const char* const name : {"history", "history_mib", "old_values", "aws_settings"})
+    if (!supports(feature_level, Feature::history) && properties.erase(name) > 0)
+      fitted.warnings.push_back(
+          fmt::format("warning: at feature level {}, bucket {} is restored without its property {}",
+                      feature_level, bucket.name, name));
   fitted.final = properties.dump();
   // The limit may have been lowered after larger values were written. Ordinary buckets waive it.
   const bool has_items = properties.contains("type") && properties.at("type") == "dynamodb";

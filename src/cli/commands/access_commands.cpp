@@ -322,7 +322,7 @@ void add_role_commands(CLI::App& app, Chosen& chosen) {
       .add("set", "ROLE", "Create or replace a role",
            "  ouro role set tenant1 read,write,delete,list:orders/t1/ read:prices\n"
            "  ouro role set scraper metrics\n"
-           "Verbs on keys: read write delete list watch lock; on buckets: bucket_admin;\n"
+           "Verbs on keys: read write delete list watch lock history; on buckets: bucket_admin;\n"
            "  without a bucket: monitor metrics cluster backup auth route",
            run_role_set)
       .add_option("GRANT", group.arguments->words,

@@ -170,7 +170,8 @@ std::optional<std::pair<std::string, Json>> parse_property(const std::string& ty
   const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), number);
   if (error == std::errc{} && end == value.data() + value.size() && name != "placement")
     return std::pair(name, Json(number));
-  if (name == "ttl" && error == std::errc{} && end + 1 == value.data() + value.size())
+  if ((name == "ttl" || name == "history") && error == std::errc{} &&
+      end + 1 == value.data() + value.size())
     if (const auto seconds = ttl_seconds(number, *end)) return std::pair(name, Json(*seconds));
   return std::pair(name, Json(value));
 }
@@ -404,13 +405,15 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
       "set", "Create or update a bucket; omitted properties are unchanged",
       "  ouro bucket set sessions ttl=3600 conflict=lww durability=os\n"
       "  ouro bucket set sessions n=5                add replicas; bucket show reports progress\n"
+      "  ouro bucket set orders history=24h          keep changes for watches and restores\n"
       "  ouro bucket set photos quota=20GiB\n"
       "  ouro bucket set bank conflict=strong shards=8   raise shards later to grow\n"
       "  ouro bucket set profiles type=document      only while the bucket is empty\n"
       "  ouro bucket set users regions=eu:3,us:3     replicas in each region\n"
       "Properties: n r w pr pw conflict (siblings, lww, strong) durability (disk, os, memory)\n"
       "  sloppy require_context watch ttl siblings_max value_max quota placement shards shard_mib\n"
-      "  type (value, document, counter, set, dynamodb) regions scope (local, global, each) home");
+      "  type (value, document, counter, set, dynamodb) regions scope (local, global, each) home\n"
+      "  history history_mib old_values aws_settings (enforce, record)");
   set.add_option("PROPERTY", arguments->properties, "NAME=VALUE")->required();
   set.add_flag("--dry-run", arguments->dry_run, "Show the result without applying it");
   set.add_flag("--yes", arguments->yes, "Do not prompt if the change puts data at risk");

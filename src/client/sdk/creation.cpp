@@ -24,7 +24,11 @@ Outcome<bool> is_configured(Transport& transport, const std::string& bucket,
   Outcome<BucketState> state = decode_bucket(response->body);
   if (!state) return state.error();
   if (!state->configured) return false;
-  state->properties.insert({"quota", 0});  // a node omits it
+  // A node omits these defaults.
+  for (const char* const unset : {"quota", "history", "history_mib"})
+    state->properties.insert({unset, 0});
+  state->properties.insert({"old_values", false});
+  state->properties.insert({"aws_settings", std::string("enforce")});
   std::string others;
   for (const auto& [property, value] : properties) {
     const auto present = state->properties.find(property);

@@ -31,6 +31,8 @@ std::string text(const State& state, const BucketProperties& properties) {
   tell("siblings_max", properties.siblings_max, usual.siblings_max);
   tell("value_max", properties.value_max, usual.value_max);
   tell("quota", properties.quota, usual.quota);
+  tell("history", properties.history_seconds, usual.history_seconds);
+  tell("history_mib", properties.history_mib, usual.history_mib);
   if (!properties.regions.empty()) text += " regions=" + layout_text(state, properties.regions);
   if (properties.scope != usual.scope) text += " scope=" + std::string(name(properties.scope));
   if (properties.type != BucketType::value) text += " type=" + std::string(name(properties.type));

@@ -107,7 +107,8 @@ bool is_next_step(const State& state, const ConvertBucket& convert, const Conver
 
 /// Of the target's kind, so that the copy proves that the keys fit.
 BucketProperties staging_properties(BucketProperties target) {
-  target.watch = false;
+  target.watch = target.old_values = false;
+  target.history_seconds = 0;
   target.quota = 0;
   target.r = target.w = target.pr = target.pw = 0;
   return target;

@@ -37,6 +37,11 @@ std::string strong_summary(const State& state, const std::string& name,
       " value_max=" + std::to_string(properties.value_max);
   if (properties.quota != 0) text += " quota=" + std::to_string(properties.quota);
   if (properties.shard_mib != 0) text += " shard_mib=" + std::to_string(properties.shard_mib);
+  if (properties.history_seconds != 0)
+    text += " history=" + std::to_string(properties.history_seconds);
+  if (properties.history_mib != 0) text += " history_mib=" + std::to_string(properties.history_mib);
+  if (properties.old_values) text += " old_values=true";
+  if (properties.aws_settings == AwsSettings::record) text += " aws_settings=record";
   if (properties.type != BucketType::value)
     text.append(" type=").append(cluster::name(properties.type));
   if (!properties.regions.empty()) text += " regions=" + layout_text(state, properties.regions);
@@ -178,8 +183,9 @@ Result<Applied> set_strong_bucket(State& state, const SetBucket& set, const Orig
   if (wanted.conflicts != present.conflicts || wanted.type != present.type ||
       (present.watch && !wanted.watch) || wanted.placement != present.placement)
     return invalid(std::string(has_regions(state) ? "only n, regions, home," : "only n,") +
-                   " shards, shard_mib, quota, ttl and value_max of strong bucket " + set.name +
-                   " can change, and watch can be turned on: " +
+                   " shards, shard_mib, history, history_mib, old_values, aws_settings, quota, ttl "
+                   "and value_max of strong bucket " +
+                   set.name + " can change, and watch can be turned on: " +
                    (wanted.placement != present.placement
                         ? "run " + convert_command(set.name, "placement=" + wanted.placement)
                         : "export its keys and import them into a new bucket"));

@@ -34,8 +34,10 @@ enum class Verb : std::uint8_t {
   backup,
   auth,
   route,  ///< Reads the hash seed, with which a client finds the replicas of a key.
+  // On keys again:
+  history,  ///< Reads old values, and changes from a time on.
 };
-inline constexpr unsigned verb_count = 13;
+inline constexpr unsigned verb_count = 14;
 
 /// A set of verbs.
 struct Verbs {

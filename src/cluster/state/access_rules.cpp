@@ -10,8 +10,8 @@ namespace ouro::cluster {
 namespace {
 
 constexpr std::array<std::string_view, verb_count> names_of_verbs{
-    "read",    "write",   "delete",  "list",   "watch", "lock", "bucket_admin",
-    "monitor", "metrics", "cluster", "backup", "auth",  "route"};
+    "read",    "write",   "delete",  "list",   "watch", "lock",  "bucket_admin",
+    "monitor", "metrics", "cluster", "backup", "auth",  "route", "history"};
 
 bool is_plain_name(std::string_view name, std::string_view punctuation, std::size_t size_max) {
   return !name.empty() && name.size() <= size_max && std::ranges::all_of(name, [&](char c) {

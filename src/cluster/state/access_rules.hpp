@@ -11,8 +11,8 @@
 
 namespace ouro::cluster {
 
-inline constexpr Verbs key_verbs{Verb::read, Verb::write, Verb::remove,
-                                 Verb::list, Verb::watch, Verb::lock};
+inline constexpr Verbs key_verbs{Verb::read,  Verb::write, Verb::remove, Verb::list,
+                                 Verb::watch, Verb::lock,  Verb::history};
 inline constexpr Verbs cluster_verbs{Verb::monitor, Verb::metrics, Verb::cluster,
                                      Verb::backup,  Verb::auth,    Verb::route};
 inline constexpr std::string_view all_buckets = "*";

@@ -125,11 +125,11 @@ bool uses_table_access(const ChangeAccess& change) {
   return false;
 }
 
-bool grants_route(const ChangeAccess& change) {
+bool grants_verb(const ChangeAccess& change, Verb verb) {
   for (const auto& [role_name, role] : change.roles) {
     if (!role) continue;
     for (const Grant& grant : role->grants)
-      if (grant.verbs.has_any(Verb::route)) return true;
+      if (grant.verbs.has_any(verb)) return true;
   }
   return false;
 }
@@ -157,7 +157,7 @@ Status check_level(const Command& command, std::uint32_t level) {
   if (sets != nullptr && sets->properties.type != BucketType::value) needed = Feature::bucket_types;
   const auto* const access = std::get_if<ChangeAccess>(&command.body);
   if (access != nullptr && !access->revocations.empty()) needed = Feature::key_revocation;
-  if (access != nullptr && grants_route(*access)) needed = Feature::route_verb;
+  if (access != nullptr && grants_verb(*access, Verb::route)) needed = Feature::route_verb;
   if (access != nullptr && uses_table_access(*access)) needed = Feature::dynamodb;
   const auto* const declares = std::get_if<CreateIndex>(&command.body);
   if (declares != nullptr && declares->index.version > 1) needed = Feature::index_v2;
@@ -173,7 +173,9 @@ Status check_level(const Command& command, std::uint32_t level) {
     if (properties->shard_mib != 0 || properties->shards > fixed_shards_max)
       needed = Feature::shard_growth;
     if (properties->type == BucketType::dynamodb) needed = Feature::dynamodb;
+    if (properties->has_history_properties()) needed = Feature::history;
   }
+  if (access != nullptr && grants_verb(*access, Verb::history)) needed = Feature::history;
   const auto* const step = std::get_if<AutoStep>(&command.body);
   if (step != nullptr && !step->down.empty()) needed = Feature::absent_replicas;
   if (basis_in(command.body) != 0) needed = Feature::property_patches;

@@ -77,6 +77,26 @@ Status check_strong_properties(const BucketProperties& properties) {
   return {};
 }
 
+Status check_history_properties(const BucketProperties& properties) {
+  constexpr std::uint64_t seconds_min = 600, day = 86'400, mib_max = 1U << 20;
+  const bool is_strong = properties.conflicts == Conflicts::strong;
+  const std::uint64_t seconds = properties.history_seconds;
+  if (seconds != 0 && (seconds < seconds_min || seconds > (is_strong ? 35 * day : day)))
+    return invalid("history is " + std::to_string(seconds) +
+                   " seconds: it must be 0 (unset) or 10m to " +
+                   (is_strong ? "35d" : "24h; only a strong bucket can keep up to 35d"));
+  if (properties.history_mib > mib_max)
+    return invalid("history_mib is " + std::to_string(properties.history_mib) +
+                   ": it must be 0 (the default) to " + std::to_string(mib_max));
+  if (properties.old_values && !is_strong)
+    return invalid("old_values applies only to buckets with conflict=strong");
+  if ((seconds != 0 || properties.old_values) && !properties.watch)
+    return invalid("history and old_values need watch=true");
+  if (properties.aws_settings != AwsSettings::enforce && properties.type != BucketType::dynamodb)
+    return invalid("aws_settings applies only to buckets with type=dynamodb");
+  return {};
+}
+
 Status check_replicas(const BucketProperties& properties) {
   const Layout& layout = properties.regions;
   if (layout.empty()) {
@@ -205,6 +225,7 @@ Status check_stored_properties(const BucketProperties& properties) {
   if (properties.placement.size() > StateLimits::name_bytes)
     return invalid("the placement delimiter may have up to " +
                    std::to_string(StateLimits::name_bytes) + " bytes");
+  if (const Status kept = check_history_properties(properties); !kept) return kept;
   return check_strong_properties(properties);
 }
 
@@ -213,6 +234,9 @@ Status check_defaults(const BucketProperties& defaults) {
     return invalid("the defaults cannot be strong: create each strong bucket by name");
   if (defaults.type != BucketType::value)
     return invalid("the defaults cannot have a type: set it on each bucket by name");
+  if (defaults.history_seconds != 0 || defaults.history_mib != 0)
+    return invalid(
+        "the defaults cannot have history or history_mib: set them on each bucket by name");
   if (defaults.regions.empty() ? defaults.layout_family != 0 : !defaults.has_default_regions())
     return invalid("the defaults cannot share the replicas of buckets that name their regions");
   return check_properties(defaults);

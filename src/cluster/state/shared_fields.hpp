@@ -38,18 +38,23 @@ void fields(auto& io, Registration& v) {
 
 /// One number for both, and for whether region_fields() follow, which it returns. So the bytes of a
 /// bucket without a type, regions or a quota are those of earlier releases, which reject all
-/// others. A quota and shard_mib follow the number.
+/// others. A quota, shard_mib and the history properties follow the number.
 bool conflicts_and_type_fields(auto& io, BucketProperties& v) {
-  constexpr unsigned type_factor = 4, regional = 16, limited = 32, grows = 64, tables = 128;
+  constexpr unsigned type_factor = 4, regional = 16, limited = 32, grows = 64, tables = 128,
+                     history = 256;
   const unsigned type =
       v.type == BucketType::dynamodb ? tables : type_factor * static_cast<unsigned>(v.type);
   unsigned all = static_cast<unsigned>(v.conflicts) + type + (is_regional(v) ? regional : 0) +
-                 (v.quota != 0 ? limited : 0) + (v.shard_mib != 0 ? grows : 0);
+                 (v.quota != 0 ? limited : 0) + (v.shard_mib != 0 ? grows : 0) +
+                 (v.has_history_properties() ? history : 0);
   io(all);
   if ((all & limited) != 0) io(v.quota);
   if ((all & grows) != 0) io(v.shard_mib);
+  if ((all & history) != 0)
+    io(v.history_seconds, v.history_mib, v.old_values,
+       at_most(v.aws_settings, AwsSettings::record));
   const bool has_tables = (all & tables) != 0;
-  all &= ~(limited | grows | tables);
+  all &= ~(limited | grows | tables | history);
   io.require(all % type_factor <= static_cast<unsigned>(Conflicts::strong) && all < 2 * regional);
   if (io.decoding) {
     v.conflicts = static_cast<Conflicts>(all % type_factor);

@@ -40,7 +40,8 @@ bool class_less(const BucketProperties& a, const BucketProperties& b) {
   const auto scalars = [](const BucketProperties& v) {
     return std::tuple(v.n, v.r, v.w, v.pr, v.pw, v.conflicts, v.durability, v.sloppy,
                       v.require_context, v.watch, v.value_max != 0, v.own_family, v.former != 0,
-                      v.shards, v.type, v.layout_family, v.scope, v.home, v.quota != 0);
+                      v.shards, v.type, v.layout_family, v.scope, v.home, v.quota != 0,
+                      v.history_seconds);
   };
   return a.regions != b.regions ? a.regions < b.regions : scalars(a) < scalars(b);
 }

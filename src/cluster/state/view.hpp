@@ -78,6 +78,12 @@ enum class Durability : std::uint8_t {
   memory,  ///< Taken in: it is gone when the process ends abruptly.
 };
 
+/// What a table's settings for encryption and point-in-time recovery mean.
+enum class AwsSettings : std::uint8_t {
+  enforce,  ///< They are accepted only if the cluster meets them.
+  record,   ///< They are always accepted.
+};
+
 /// How a bucket keeps its keys.
 struct BucketProperties {
   unsigned n = 3;   ///< Replicas of a key.
@@ -114,7 +120,22 @@ struct BucketProperties {
   std::uint64_t quota = 0;            ///< Bytes of keys and values; 0: unlimited.
   /// A strong bucket doubles its shards when most are larger than this. 0: never.
   std::uint32_t shard_mib = 0;
+  // From Feature::history on:
+  std::uint64_t history_seconds = 0;  ///< How long changes are kept; 0: unset. Implies `watch`.
+  std::uint32_t history_mib = 0;      ///< 0: the default of history_bytes().
+  bool old_values = false;  ///< A strong bucket's changes keep what they replaced. Implies `watch`.
+  AwsSettings aws_settings = AwsSettings::enforce;
 
+  /// The bound on the retained changes of one shard.
+  std::uint64_t history_bytes() const {
+    const std::uint64_t usual_mib = history_seconds != 0 ? 8192 : 256;
+    return (history_mib != 0 ? history_mib : usual_mib) << 20;
+  }
+  /// Whether any property of Feature::history is set.
+  bool has_history_properties() const {
+    return history_seconds != 0 || history_mib != 0 || old_values ||
+           aws_settings != AwsSettings::enforce;
+  }
   /// Whose owners and clocks it shares: see families.hpp.
   unsigned family() const { return own_family != 0 ? own_family : shared_family(); }
   /// The family of all buckets with the same replicas.
@@ -127,8 +148,8 @@ struct BucketProperties {
 };
 
 /// Orders the classes of bucket_classes.hpp. Buckets of one class differ at most in `generation`,
-/// `placement`, `ttl_seconds`, `siblings_max`, `shard_mib`, and nonzero values of `value_max`,
-/// `former` and `quota`.
+/// `placement`, `ttl_seconds`, `siblings_max`, `shard_mib`, `history_mib`, `old_values`,
+/// `aws_settings`, and nonzero values of `value_max`, `former` and `quota`.
 bool class_less(const BucketProperties& a, const BucketProperties& b);
 
 /// Whether the bucket's writes need a majority of the replicas themselves, or use no fallback

@@ -12,6 +12,9 @@
 
 namespace ouro::kv {
 
+/// Why a key of a strong bucket changed.
+enum class ChangeCause : std::uint8_t { write, expiry, lease, restore, table_deleted };
+
 /// A key has changed. It tells the present state, not each one on the way there.
 struct ChangeEvent {
   std::string key;
@@ -23,6 +26,17 @@ struct ChangeEvent {
   std::vector<FoundValue> values{};  ///< If the watch asked for them. Newest first.
   /// In a set bucket `key` names the set, and the event is about this member.
   std::optional<std::string> member{};
+  WallTime expires = 0;  ///< When the key's last value expires; 0: never. Also without values.
+  /// With Watch::records, the key's encoded backup record; empty if it does not exist.
+  std::string record{};
+
+  // Only in strong buckets:
+  /// The commit stamp. 0 in a first copy and below Feature::history, where `cause` is unknown.
+  WallTime time = 0;
+  std::string txn{};  ///< The same in all events of one transaction.
+  ChangeCause cause = ChangeCause::write;
+  bool leased = false;              ///< The key is attached to a lease.
+  std::optional<FoundValue> old{};  ///< With Watch::old, if the key existed.
 };
 
 struct Changes {
@@ -34,6 +48,9 @@ struct Changes {
   /// Retryable: this node cannot learn of changes. The events and the feed's cursor are valid, and
   /// the client should continue from that cursor on another node.
   std::optional<Failure> failure{};
+  bool listed = false;  ///< With Watch::marks: these events complete the first copy.
+  /// Unless 0, every change up to this time has been delivered, counting these events.
+  WallTime resolved = 0;
 };
 
 /// What one client follows. Its queue is bounded: a client that is slow asks late, and is told
@@ -63,6 +80,13 @@ struct Watch {
   /// once. Otherwise the newest of them may follow a moment after the watch has begun.
   bool brief = false;
   bool values = false;  ///< Events carry the values of their keys.
+  bool marks = false;   ///< Report Changes::listed and Changes::resolved.
+  /// For a backup. An eventual bucket's events have stored keys and ChangeEvent::record. A strong
+  /// bucket's feed fails with cursor_too_old at a change whose value was not logged.
+  bool records = false;
+  bool old = false;  ///< Events carry what they replaced. Only in strong buckets.
+  /// Instead of `since`: the changes with this stamp or a later one. Only in strong buckets.
+  std::optional<WallTime> since_time{};
 };
 
 /// Serves the clients of one event loop; for use on that loop only.

@@ -53,6 +53,37 @@ TEST_CASE("a large write waits for a flush backlog, at most until its deadline")
   node.admitted_after(2000);
 }
 
+TEST_CASE("writers of batches share the paced rate evenly") {
+  constexpr Duration tick = std::chrono::milliseconds(50);
+  constexpr std::size_t batch = mebibyte / 4, ticks = 200;
+  std::vector<BatchPacer> pacers(2, BatchPacer());
+  std::vector<std::size_t> written(2);
+  Instant now{};
+  for (std::size_t round = 0; round < ticks; ++round, now += tick)
+    for (std::size_t i = 0; i < pacers.size(); ++i) {
+      pacers[i].observe({750, "level 0"});
+      for (; !pacers[i].pauses_beyond(now + tick); written[i] += batch)
+        pacers[i].committed(now, batch);
+    }
+  CHECK(written[0] + written[1] >= 118 * mebibyte);  // 12 MiB/s for 10 s
+  CHECK(written[0] + written[1] <= 122 * mebibyte);
+  CHECK(written[0] > 40 * mebibyte);
+  CHECK(written[1] > 40 * mebibyte);
+}
+
+TEST_CASE("the pause after a batch is bounded, and lasts only while waiting helps") {
+  BatchPacer pacer;
+  const Instant now{};
+  pacer.observe({950, "level 0"});
+  pacer.committed(now, 64 * mebibyte);
+  CHECK(pacer.pauses_beyond(now + BatchPacer::pause_max / 2));
+  CHECK(!pacer.pauses_beyond(now + BatchPacer::pause_max));
+  SECTION("the backlog clears") { pacer.observe({500, "level 0"}); }
+  SECTION("the disk fills") { pacer.observe({1000, "disk space"}); }
+  pacer.committed(now, 64 * mebibyte);
+  CHECK(!pacer.pauses_beyond(now));
+}
+
 TEST_CASE("the write rate falls steadily with the backlog, and outlasts a long merge") {
   constexpr unsigned runs_max = 24;
   CHECK(pacing_delay(500, 64 * mebibyte) == Duration());

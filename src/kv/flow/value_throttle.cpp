@@ -52,9 +52,18 @@ Duration pacing_delay(unsigned permille, std::size_t bytes) {
 }
 
 // Only a backlog clears by waiting. A full disk or a failed flush is reported at once.
-unsigned ValueThrottle::backlog() const {
-  const engine::Pressure pressure = pressure_();
+unsigned backlog_of(const engine::Pressure& pressure) {
   return pressure.reason == "memtables" || pressure.reason == "level 0" ? pressure.permille : 0;
+}
+
+void BatchPacer::observe(const engine::Pressure& pressure) {
+  backlog_ = backlog_of(pressure);
+  if (backlog_ <= pressure_pacing) resumes_ = Instant::min();
+}
+
+void BatchPacer::committed(Instant now, std::size_t bytes) {
+  if (is_paced(backlog_))
+    resumes_ = take_turn(*turn_, now, pacing_delay(backlog_, bytes), now + pause_max);
 }
 
 // A few small writes that the engine rejects are better off at another replica.

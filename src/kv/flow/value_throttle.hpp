@@ -8,8 +8,10 @@
 #include "runtime/task.hpp"
 
 #include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <utility>
 
 namespace ouro::kv {
@@ -26,6 +28,29 @@ struct WriteDemand {
 /// Zero up to half of the engine's limit. From there the rate falls steadily, so that the rest of
 /// the limit outlasts the largest merge. `permille` is below 1000.
 Duration pacing_delay(unsigned permille, std::size_t bytes);
+
+/// The engine's pressure in thousandths if waiting lowers it, else 0.
+unsigned backlog_of(const engine::Pressure& pressure);
+
+/// Paces a writer that cannot wait before a commit, but offers its batches again on each tick of a
+/// timer. It pauses after a batch, at the rates of pacing_delay(). Copies share one rate, and each
+/// may be used on another thread.
+class BatchPacer {
+ public:
+  /// Well below an election timeout, because votes are written in such batches too.
+  static constexpr Duration pause_max = std::chrono::milliseconds(300);
+
+  /// Call on each tick. A pause ends when the backlog has cleared.
+  void observe(const engine::Pressure& pressure);
+  /// A pause that would end before `next_tick` is not taken, but added to the next one.
+  bool pauses_beyond(Instant next_tick) const { return resumes_ > next_tick; }
+  void committed(Instant now, std::size_t bytes);
+
+ private:
+  std::shared_ptr<std::atomic<Instant>> turn_ = std::make_shared<std::atomic<Instant>>();
+  unsigned backlog_ = 0;
+  Instant resumes_ = Instant::min();
+};
 
 /// The engine rejects a commit when its queue is full or when flushing or compaction is behind. So
 /// large values always pass through here first, and all writes do while a backlog grows, on
@@ -58,8 +83,7 @@ class ValueThrottle {
   const Semaphore& reading() const { return reading_; }
 
  private:
-  /// The engine's pressure in thousandths if waiting lowers it, else 0.
-  unsigned backlog() const;
+  unsigned backlog() const { return backlog_of(pressure_()); }
 
   Semaphore committing_;
   Semaphore reading_;

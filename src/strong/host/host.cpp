@@ -30,6 +30,7 @@ constexpr Duration bundle_idle_timeout = std::chrono::seconds(10);
 constexpr Duration congested_round_trip = std::chrono::milliseconds(500);
 constexpr unsigned heartbeat_thinning = 3;
 static_assert(3 * heartbeat_thinning * shard_heartbeat_ticks <= shard_election_ticks);
+static_assert(3 * kv::BatchPacer::pause_max <= shard_election_ticks * host_tick);
 constexpr unsigned ticks_per_report = 5;
 constexpr unsigned ticks_per_measurement = 20;
 // A message is cut at either limit.
@@ -124,7 +125,7 @@ Host::Host(HostParts parts, std::size_t index, std::size_t loops)
 
 void Host::attach(HostStorage storage) {
   check(context_.router != nullptr && context_.governor != nullptr && storage.data != nullptr);
-  context_.storage = storage;
+  context_.storage = std::move(storage);
   replicas_.attach();
 }
 
@@ -176,6 +177,7 @@ Task<void> Host::run() {
 
 void Host::look_at_disk() {
   const engine::Pressure pressure = context_.db().pressure();
+  context_.storage.pacer.observe(pressure);
   context_.writable = {};
   if (pressure.permille >= pressure_to_reject) {
     const engine::Health health = engine::maintenance(context_.db()).health();
@@ -242,9 +244,10 @@ void Host::turn(bool thin) {
   if (std::ranges::count_if(replicas, &Replica::take_stage_change) > 0) publish_report();
 }
 
-// What the engine refuses stays with the replicas, and the next tick offers it again.
+// What the pacer or the engine refuses stays with the replicas, and the next tick offers it again.
 void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
   constexpr std::size_t reserved_max = std::size_t{256} << 10;
+  if (context_.storage.pacer.pauses_beyond(context_.now() + host_tick)) return;
   engine::Batch batch;
   batch.reserve(std::min(2 * previous_batch_size_, reserved_max));
   Writes writes;
@@ -286,6 +289,7 @@ void Host::write(const std::vector<std::shared_ptr<Replica>>& replicas) {
   if (queued) {
     if (full) reserve_used_ += bytes;
     unmeasured_bytes_ += bytes;
+    context_.storage.pacer.committed(context_.now(), bytes);
     for (const auto& [replica, write] : writes) replica->queued(write);
     writes_.push_back(std::move(writes));
     if (next != replicas.end()) write({next, replicas.end()});

@@ -3,6 +3,7 @@
 
 #include "base/histogram.hpp"
 #include "cluster/state/view.hpp"
+#include "kv/flow/value_throttle.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
@@ -62,6 +63,7 @@ struct HostStorage {
   Lane* upkeep_lane = nullptr;  ///< Runs jobs in order; they may take long.
   /// The node's database of ordinary buckets. It is on the same disk and has the larger reserve.
   engine::Db* data = nullptr;
+  kv::BatchPacer pacer{};  ///< Of the writes to `disk`. All hosts of a node get copies of one.
 };
 
 /// For messages.

@@ -1,8 +1,11 @@
 #include "client/load/workload.hpp"
+#include "client/load/value_text.hpp"
 #include "tests/support/catch.hpp"
 
+#include <algorithm>
 #include <map>
 #include <set>
+#include <string>
 #include <vector>
 
 namespace ouro::client::workload_test {
@@ -68,6 +71,26 @@ TEST_CASE("inserts make new keys, and those are read most where the latest count
     }
   }
   CHECK(recent > reads / 4);
+}
+
+TEST_CASE("the hottest key has YCSB's share of 3.8 per cent, also while keys are inserted") {
+  Workload workload(*mix_named("e"), 10'000, 1);
+  std::map<std::uint64_t, int> counts;
+  int most = 0;
+  for (int i = 0; i < many; ++i) most = std::max(most, ++counts[workload.next().key]);
+  CHECK(most > many / 100 * 3);
+  CHECK(most < many / 100 * 4);
+}
+
+TEST_CASE("values differ from each other, and may be longer than their text") {
+  ValueText text(1);
+  std::string first(std::size_t{8} << 20, '?'), second(100, '?');
+  text.fill(first);
+  CHECK(first.find('?') == std::string::npos);
+  first.resize(100);
+  text.fill(first);
+  text.fill(second);
+  CHECK(first != second);
 }
 
 TEST_CASE("a seed decides the sequence") {

@@ -5,12 +5,14 @@
 #include "cli/report.hpp"
 #include "client/load/http_session.hpp"
 #include "client/load/load.hpp"
+#include "client/load/value_text.hpp"
 #include "client/load/workload.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <fstream>
+#include <memory>
 #include <optional>
 
 namespace ouro::cli {
@@ -49,7 +51,10 @@ client::SessionMaker sessions_of(const BenchArguments& arguments, const Connecti
   session.current_token = connection.credentials.current_token;
   session.bucket = arguments.bucket;
   session.query = arguments.query;
-  session.value.assign(arguments.value_size, 'v');
+  session.value.resize(arguments.value_size);
+  session.renew_value = [text = std::make_shared<client::ValueText>(seed)](std::string& value) {
+    text->fill(value);
+  };
   return [session] { return std::make_unique<client::HttpSession>(session); };
 }
 

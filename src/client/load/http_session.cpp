@@ -118,7 +118,8 @@ void HttpSession::get(std::string& out) const {
   out += common_head_ + "\r\n\r\n";
 }
 
-void HttpSession::put(std::string& out) const {
+void HttpSession::put(std::string& out) {
+  if (options_.renew_value) options_.renew_value(options_.value);
   out += "PUT /v1/kv/" + options_.bucket + "/" + key_;
   if (!options_.query.empty()) out += "?" + options_.query;
   out += common_head_ + "\r\nContent-Type: application/octet-stream\r\nContent-Length: " +

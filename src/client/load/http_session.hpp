@@ -21,6 +21,8 @@ struct HttpSessionOptions {
   std::string token{};  ///< Bearer token of each request; may be empty.
   /// If set, it replaces `token`. Each session calls it once a second.
   std::function<std::string()> current_token{};
+  /// If set, it changes `value` before each write.
+  std::function<void(std::string&)> renew_value{};
 };
 
 /// Reads and writes by /v1/kv. A read is answered well also if the key does not exist, or has
@@ -36,7 +38,7 @@ class HttpSession final : public Session {
   void use_token(const std::string& token);
   void follow_token();
   void get(std::string& out) const;
-  void put(std::string& out) const;
+  void put(std::string& out);
 
   HttpSessionOptions options_;
   std::string common_head_;  // from the protocol version to the last field that all requests have

@@ -307,6 +307,7 @@ class Load {
   }
 
   void count(const Connection& connection, const Session::Taken& taken) {
+    if (options_.answered) options_.answered(connection.asked());
     if (now_ < counted_from_) return;
     const auto time =
         std::chrono::duration_cast<std::chrono::nanoseconds>(now_ - connection.since());

@@ -35,6 +35,8 @@ struct LoadOptions {
   /// If set, the index in `nodes` that gets an operation. It waits there for one of the node's
   /// connections, and counts as in flight meanwhile.
   std::function<std::size_t(const Operation&)> route{};
+  /// If set, it is called for each operation that got its response, whether good or bad.
+  std::function<void(const Operation&)> answered{};
 };
 
 struct LoadResult {

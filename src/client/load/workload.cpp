@@ -42,6 +42,14 @@ Zipfian::Zipfian(std::uint64_t count) : count_(count) {
   settle();
 }
 
+Zipfian Zipfian::of_ycsb() {
+  Zipfian ranks(1);
+  ranks.count_ = 10'000'000'000;
+  ranks.zeta_ = 26.46902820178302;  // as in its ScrambledZipfianGenerator
+  ranks.settle();
+  return ranks;
+}
+
 void Zipfian::settle() {
   const double zeta_of_two = 1 + std::pow(0.5, theta);
   eta_ = (1 - std::pow(2.0 / static_cast<double>(count_), 1 - theta)) / (1 - zeta_of_two / zeta_);
@@ -61,13 +69,17 @@ std::uint64_t Zipfian::next(Random& random) {
 }
 
 Workload::Workload(Mix mix, std::uint64_t keys, std::uint64_t seed)
-    : mix_(mix), keys_(keys), random_(seed), zipfian_(mix.keys == KeyChoice::uniform ? 1 : keys) {}
+    : mix_(mix),
+      loaded_keys_(keys),
+      keys_(keys),
+      random_(seed),
+      zipfian_(mix.keys == KeyChoice::latest ? Zipfian(keys) : Zipfian::of_ycsb()) {}
 
 Operation Workload::next() {
   Operation operation{next_action(), 0, 0};
   if (operation.action == Action::insert) {
     operation.key = keys_++;
-    if (mix_.keys != KeyChoice::uniform) zipfian_.grow();
+    if (mix_.keys == KeyChoice::latest) zipfian_.grow();
     return operation;
   }
   operation.key = next_key();
@@ -91,9 +103,9 @@ std::uint64_t Workload::next_key() {
   if (mix_.keys == KeyChoice::uniform) return random_.below(keys_);
   const std::uint64_t rank = zipfian_.next(random_);
   if (mix_.keys == KeyChoice::latest) return keys_ - 1 - rank;
-  // Popular keys lie anywhere, not side by side.
+  // Popular keys lie anywhere, not side by side, and inserts do not move them.
   std::uint64_t state = rank;
-  return split_mix(state) % keys_;
+  return split_mix(state) % loaded_keys_;
 }
 
 }  // namespace ouro::client

@@ -27,7 +27,7 @@ struct Operation {
 /// How often a key is asked for.
 enum class KeyChoice : std::uint8_t {
   uniform,
-  zipfian,  ///< A few are hot: the i-th most popular with a weight of 1 / i^0.99.
+  zipfian,  ///< A few are hot: rank i has a weight of 1 / i^0.99, and is hashed to a key.
   latest,   ///< The same, by age: what was inserted last is the most popular.
 };
 
@@ -47,6 +47,8 @@ std::optional<Mix> mix_named(std::string_view letter);
 class Zipfian {
  public:
   explicit Zipfian(std::uint64_t count);
+  /// The ten billion ranks that YCSB hashes onto its keys, however many those are. Takes no time.
+  static Zipfian of_ycsb();
   std::uint64_t next(Random& random);
   /// One rank more.
   void grow();
@@ -71,6 +73,7 @@ class Workload {
   std::uint64_t next_key();
 
   Mix mix_;
+  std::uint64_t loaded_keys_;
   std::uint64_t keys_;
   SeededRandom random_;
   Zipfian zipfian_;

@@ -1555,7 +1555,7 @@ paths:
       operationId: get_arcs
       tags: [node]
       summary: Get the load and size of each arc replica
-      description: 'Columns: "reads" and "writes" are per second, "bytes" is null until measured, and "hints" counts the hints held for other nodes. From release 0.5.0, "measuring" is true while "bytes" is being renewed, "largest_arc_bucket" names the bucket that fills most of the largest arc or is empty, and "table_bytes" is the size of the table files.'
+      description: 'Columns: "reads" and "writes" are per second, "bytes" is null until measured, and "hints" counts the hints held for other nodes. From release 0.5.0, "measuring" is true while "bytes" is being renewed, "largest_arc_bucket" names the bucket that fills most of the largest arc or is empty, and "table_bytes" is the size of the table files that hold arcs, which excludes strong buckets.'
       parameters: [{ $ref: "#/components/parameters/node" }]
       responses: *nodes
   /v1/transfers/incoming:

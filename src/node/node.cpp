@@ -440,8 +440,7 @@ class Node::Impl {
 
   SelfSigns self_signs() {
     const raft::GroupStatus group = control_->metadata().group().status();
-    SelfSigns signs{
-        standing_conditions(*control_, config_, *storage_.data, access_->control(), loops_)};
+    SelfSigns signs{standing_conditions(*control_, config_, storage_, access_->control(), loops_)};
     for (api::NodeFault& fault : worker_faults(worker_statuses(world_)))
       signs.conditions.push_back({std::move(fault)});
     for (api::NodeFault& fault :

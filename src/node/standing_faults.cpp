@@ -6,6 +6,8 @@
 #include "base/shell_words.hpp"
 #include "node/control.hpp"
 #include "node/loop_services.hpp"
+#include "node/storage.hpp"
+#include "node/strong/strong_database.hpp"
 #include "security/access_control.hpp"
 #include "security/token.hpp"
 
@@ -139,6 +141,18 @@ void check_replacement(const SetupSigns& signs, Conditions& found) {
   }
 }
 
+/// That of `data`, unless only the database of strong buckets lacks memory. Its figures are scaled
+/// to the node's memory, of which it gets a fixed share.
+engine::IndexMemory scarcest_index_memory(const Storage& storage) {
+  engine::IndexMemory memory = engine::index_memory(*storage.data);
+  const engine::Db* const shards = storage.database("strong");
+  if (shards == nullptr || memory.needed_bytes > memory.capacity_bytes) return memory;
+  memory = engine::index_memory(*shards);
+  memory.needed_bytes *= strong_engine_divisor;
+  memory.capacity_bytes *= strong_engine_divisor;
+  return memory;
+}
+
 }  // namespace
 
 std::vector<Condition> setup_conditions(const SetupSigns& signs) {
@@ -168,7 +182,7 @@ std::optional<Condition> memory_condition(const engine::IndexMemory& indexes,
 }
 
 std::vector<Condition> standing_conditions(
-    const Control& control, const NodeConfig& config, const engine::Db& data,
+    const Control& control, const NodeConfig& config, const Storage& storage,
     const security::AccessControl& access,
     const std::vector<std::unique_ptr<LoopServices>>& loops) {
   const std::shared_ptr<const cluster::State> state = control.metadata().state();
@@ -179,7 +193,7 @@ std::vector<Condition> standing_conditions(
   Conditions found = setup_conditions({*state, control.self(), config, settings, control.peer_key(),
                                        control.turns_away_members(), std::move(voters)});
   if (std::optional<Condition> low =
-          memory_condition(engine::index_memory(data), config.memory_bytes,
+          memory_condition(scarcest_index_memory(storage), config.memory_bytes,
                            supports(state->feature_level, Feature::partitioned_tables)))
     found.push_back(std::move(*low));
   if (const std::optional<Seed>& other = control.monitor().second_cluster())

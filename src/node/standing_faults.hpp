@@ -22,6 +22,7 @@ namespace ouro::node {
 
 class Control;
 class LoopServices;
+struct Storage;
 
 struct SetupSigns {
   const cluster::State& state;
@@ -43,7 +44,7 @@ std::optional<Condition> memory_condition(const engine::IndexMemory& indexes,
 
 /// Adds the faults of the process and of the data loops. For the control loop.
 std::vector<Condition> standing_conditions(const Control& control, const NodeConfig& config,
-                                           const engine::Db& data,
+                                           const Storage& storage,
                                            const security::AccessControl& access,
                                            const std::vector<std::unique_ptr<LoopServices>>& loops);
 

@@ -81,6 +81,12 @@ engine::Db* Storage::database(std::string_view name) const {
   return name == "meta" ? meta.get() : data.get();
 }
 
+std::vector<engine::Db*> Storage::databases() const {
+  std::vector<engine::Db*> all{meta.get(), data.get(), database("strong")};
+  std::erase(all, nullptr);
+  return all;
+}
+
 Lane& Storage::commit_lane_of(std::string_view name) const {
   if (name == "strong") return strong_commit_lane();
   return name == "meta" ? *meta_lane : *commit_lane;

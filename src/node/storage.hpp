@@ -1,4 +1,4 @@
-// The two databases of a node and the lanes they work on.
+// The databases of a node and the lanes they work on.
 #pragma once
 
 #include "base/file_system.hpp"
@@ -41,6 +41,8 @@ struct Storage {
   bool encrypts() const;
   /// The database in the subdirectory `name`; null if it is not open. On the control loop.
   engine::Db* database(std::string_view name) const;
+  /// All that are open. On the control loop.
+  std::vector<engine::Db*> databases() const;
   /// The lane that writes the log of an open database. On the control loop.
   Lane& commit_lane_of(std::string_view name) const;
 
@@ -52,8 +54,9 @@ struct Storage {
   std::shared_ptr<engine::EncryptedFileSystem> encrypted;  ///< Null without master keys.
   /// Set by the owner of the database "strong". Returns null until that is open.
   std::function<engine::Db*()> strong_database;
-  std::function<Lane&()> strong_commit_lane;  ///< Set with strong_database.
-  std::unique_ptr<Lane> key_lane;             ///< Null without master keys.
+  std::function<Lane&()> strong_commit_lane;   ///< Set with strong_database.
+  std::function<bool()> has_strong_directory;  ///< Set with strong_database.
+  std::unique_ptr<Lane> key_lane;              ///< Null without master keys.
 
   // Lanes outlive the databases that work on them: declared before.
   std::unique_ptr<Lane> commit_lane, flush_lane, read_lanes, meta_lane, meta_background, scrub_lane,

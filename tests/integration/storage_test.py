@@ -37,6 +37,20 @@ class StorageTest(unittest.TestCase):
         self.assertEqual(self.node.ask("POST", "/v1/compact").status, 200)
         self.assertEqual(self.node.ask("GET", "/v1/compaction").status, 200)
 
+    def test_node_compact_and_the_metrics_cover_a_strong_bucket_that_bench_has_filled(self):
+        node = ("--node", f"http://127.0.0.1:{self.node.port}")
+        for command in ("bucket set bench conflict=strong",
+                        "bench --keys 100 --value-size 16000 --connections 2 --seconds 1 --rate 10", "node compact"):
+            done = run_ouro(*command.split(), *node)
+            self.assertEqual(done.returncode, 0, done.stderr)
+        before = set(self.server.directory.glob("strong/*.val"))
+        self.assertTrue(before)
+        status, = json.loads(run_ouro("node", "compact", "--json", *node).stdout)["nodes"]
+        self.assertGreater(status["table_bytes"], 100 * 16000 / 3)
+        wait_until(lambda: not any(path.exists() for path in before), 30, "every value file is replaced")
+        metrics = self.node.ask("GET", "/metrics").body
+        self.assertEqual(metrics.count(b'db="strong"'), metrics.count(b'db="data"'))
+
     def test_the_log_allocates_only_a_fraction_of_the_reserve_ahead(self):
         for number in range(25):
             self.assertEqual(self.node.put(number, os.urandom(100_000)).status, 201)

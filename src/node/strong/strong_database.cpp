@@ -11,7 +11,7 @@
 namespace ouro::node {
 
 StrongMemory plan_strong_memory(std::size_t memory_bytes) {
-  return {memory_bytes / 4, memory_bytes / 16};
+  return {memory_bytes / strong_engine_divisor, memory_bytes / 16};
 }
 
 void StrongDatabase::prepare(World& world) {

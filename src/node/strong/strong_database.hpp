@@ -15,6 +15,9 @@
 
 namespace ouro::node {
 
+/// StrongMemory::engine is memory_mib divided by this.
+constexpr std::size_t strong_engine_divisor = 4;
+
 /// The part of memory_mib that strong buckets take from the cache of `data`, once there are any.
 struct StrongMemory {
   std::size_t engine = 0;

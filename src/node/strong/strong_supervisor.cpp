@@ -42,6 +42,7 @@ StrongSupervisor::StrongSupervisor(Parts parts)
                [this] { return parts_.metadata.group().status().role == raft::Role::leader; }}),
       worker_("strong_supervisor", parts.world.control(), [this] { return step(); }) {
   parts_.storage.strong_database = [this] { return database_.db(); };
+  parts_.storage.has_strong_directory = [this] { return has_directory_; };
   parts_.storage.strong_commit_lane = [this]() -> Lane& { return database_.commit_lane(); };
 }
 

@@ -6,6 +6,7 @@
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 #include <utility>
@@ -174,9 +175,11 @@ cluster::swim::Health DiskMonitor::check_sickness() {
 
 // The others ask this node last then, and do not count on it when they decide to exit.
 void DiskMonitor::report_health() {
-  const bool impaired = parts_.is_incomplete() ||
-                        parts_.storage.data->pressure().permille >= pressure_of_stall ||
-                        parts_.storage.meta->pressure().permille >= pressure_of_stall;
+  const auto rejects = [](const engine::Db* db) {
+    return db->pressure().permille >= pressure_of_stall;
+  };
+  const bool impaired =
+      parts_.is_incomplete() || std::ranges::any_of(parts_.storage.databases(), rejects);
   impaired_looks_ = impaired ? impaired_looks_ + 1 : 0;
   const bool reported = stalled_ || !remedy_.empty() || impaired_looks_ >= impaired_looks_min;
   cluster::swim::Health health = check_sickness();

@@ -25,9 +25,10 @@ SpaceReclaimer::SpaceReclaimer(Parts parts)
       parts_(parts),
       policy_(parts.memtable_bytes, parts.loop.clock().now()) {}
 
-void SpaceReclaimer::compact() {
+void SpaceReclaimer::compact(std::vector<engine::Db*> databases, std::string error) {
   if (manual_.running) return;
-  manual_ = {.running = true, .runs = manual_.runs + 1};
+  manual_ = {.running = true, .runs = manual_.runs + 1, .error = std::move(error)};
+  manual_databases_ = std::move(databases);
   wake();
 }
 
@@ -35,7 +36,9 @@ Task<WorkerStep> SpaceReclaimer::step() {
   api::CompactionStatus progress;
   if (manual_.running) {
     const ReclaimPass everything;
-    co_await run_pass(everything, manual_);
+    for (engine::Db* const db : manual_databases_)
+      if (!closing()) co_await run_pass(*db, everything, manual_);
+    if (closing()) manual_.error = "the node is shutting down";
     manual_.running = false;
     progress = manual_;
   } else {
@@ -43,7 +46,7 @@ Task<WorkerStep> SpaceReclaimer::step() {
     const std::optional<ReclaimPass> pass = co_await plan();
     if (!pass && !manual_.running && was_readable && swept_status_)
       co_return WorkerStep::unchanged(reclaim_tick);
-    if (pass) co_await run_pass(*pass, progress);
+    if (pass) co_await run_pass(parts_.db, *pass, progress);
   }
   const Duration pause = manual_.running ? Duration() : reclaim_tick;
   if (!progress.error.empty()) co_return WorkerStep::failed(progress.error, pause);
@@ -76,16 +79,17 @@ Task<std::optional<ReclaimPass>> SpaceReclaimer::plan() {
 }
 
 // An error does not end the pass: on a full disk the next file may be the one that makes room.
-Task<void> SpaceReclaimer::run_pass(ReclaimPass pass, api::CompactionStatus& progress) {
+Task<void> SpaceReclaimer::run_pass(engine::Db& db, ReclaimPass pass,
+                                    api::CompactionStatus& progress) {
   if (pass.flush) {
-    auto flush = [&db = parts_.db] { return db.flush_sync(); };
+    auto flush = [&db] { return db.flush_sync(); };
     auto flushing = on_lane<void>(parts_.lane, flush);
     const Status flushed = co_await std::move(flushing);
     if (!flushed) progress.error = flushed.error().message;
   }
-  engine::Maintenance& maintenance = engine::maintenance(parts_.db);
+  engine::Maintenance& maintenance = engine::maintenance(db);
   const std::vector<std::uint64_t> files = maintenance.table_files();
-  progress.files = files.size();
+  progress.files += files.size();
   std::uint64_t cost = 0;
   for (const std::uint64_t file : files) {
     if (closing()) co_return;
@@ -106,6 +110,7 @@ Task<void> SpaceReclaimer::run_pass(ReclaimPass pass, api::CompactionStatus& pro
   }
   if (const engine::Health health = maintenance.health(); !health.damaged.empty())
     progress.error = health.damaged.front().path + " is corrupt and was skipped; see `ouro doctor`";
+  if (&db != &parts_.db) co_return;
   policy_.finished(parts_.loop.clock().now(), cost, progress.freed_bytes > 0);
   if (!progress.error.empty()) policy_.failed();
   if (progress.freed_bytes > 0)

@@ -10,6 +10,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <vector>
 
 namespace ouro::node {
 
@@ -27,19 +29,21 @@ class SpaceReclaimer final : public Worker {
   };
   explicit SpaceReclaimer(Parts parts);
 
-  /// Starts a pass that rewrites every table file, unless one is already running.
-  void compact();
+  /// Starts a pass that rewrites every table file and value file of `databases`, unless one is
+  /// already running. They must stay open until close(). With an `error`, the pass runs but fails.
+  void compact(std::vector<engine::Db*> databases, std::string error);
   /// Of the latest pass that compact() started.
   const api::CompactionStatus& status() const { return manual_; }
 
  private:
   Task<WorkerStep> step() override;
   Task<std::optional<ReclaimPass>> plan();
-  Task<void> run_pass(ReclaimPass pass, api::CompactionStatus& progress);
+  Task<void> run_pass(engine::Db& db, ReclaimPass pass, api::CompactionStatus& progress);
 
   Parts parts_;
   ReclaimPolicy policy_;
   api::CompactionStatus manual_;
+  std::vector<engine::Db*> manual_databases_;
   Status swept_status_;                 // of the last attempt to read swept_
   std::optional<std::uint64_t> swept_;  // the generation up to which dropped buckets are deleted
 };

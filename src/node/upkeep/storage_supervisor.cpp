@@ -129,8 +129,17 @@ Task<std::string> StorageSupervisor::encryption_status(bool rewrite) {
 }
 
 Task<std::string> StorageSupervisor::compaction_status(bool start) {
-  if (start) reclaimer_.compact();
-  co_return api::compaction_json(reclaimer_.status(), storage_.data->stats().table_bytes);
+  const std::vector<engine::Db*> databases = storage_.databases();
+  if (start) {
+    const bool skips = storage_.has_strong_directory() && storage_.database("strong") == nullptr;
+    reclaimer_.compact(
+        databases,
+        skips ? "the database of strong buckets is not open and was skipped; see `ouro doctor`"
+              : "");
+  }
+  std::uint64_t table_bytes = 0;
+  for (const engine::Db* const db : databases) table_bytes += db->stats().table_bytes;
+  co_return api::compaction_json(reclaimer_.status(), table_bytes);
 }
 
 void StorageSupervisor::retire() {
@@ -151,9 +160,8 @@ Task<void> StorageSupervisor::close() {
 Task<WorkerStep> StorageSupervisor::step() {
   publish();  // first, so that even a short suspension is logged
   Status all;
-  for (engine::Db* const db :
-       {storage_.meta.get(), storage_.data.get(), storage_.database("strong")}) {
-    if (db == nullptr) continue;
+  const std::vector<engine::Db*> databases = storage_.databases();
+  for (engine::Db* const db : databases) {
     auto work = [db] { return engine::maintenance(*db).resume(); };
     auto resuming = on_lane<void>(*storage_.scrub_lane, work);
     const Status resumed = co_await std::move(resuming);

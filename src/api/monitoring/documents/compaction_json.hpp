@@ -15,7 +15,7 @@ struct CompactionStatus {
   std::string error = {};  ///< The last one; empty if there was none.
 };
 
-/// `table_bytes` is the current size of all table files of the data database.
+/// `table_bytes` is the current size of the table files and value files of all databases.
 std::string compaction_json(const CompactionStatus& status, std::uint64_t table_bytes);
 
 }  // namespace ouro::api

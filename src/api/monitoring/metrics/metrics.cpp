@@ -21,11 +21,10 @@ std::string Metrics::text(MetricsFormat format) const {
   write_clocks(out, instruments_);
   write_hints(out, instruments_, *vitals);
   const strong::Report shards = instruments_.shards();
-  std::vector<Instruments::Database> databases = instruments_.databases;
-  if (shards.database != nullptr) databases.push_back({"strong", *shards.database});
+  const std::vector<Instruments::Database> databases = instruments_.all_databases(shards);
   write_shards(out, shards);
   write_storage(out, databases);
-  write_storage_health(out, instruments_);
+  write_storage_health(out, databases, instruments_.storage());
   write_workers(out, instruments_.workers());
   write_process(out, *vitals);
   return std::move(out).finish();

@@ -25,7 +25,8 @@ void write_regions(Exposition& out, const Vitals& vitals);
 void write_clocks(Exposition& out, const Instruments& instruments);
 void write_hints(Exposition& out, const Instruments& instruments, const Vitals& vitals);
 void write_storage(Exposition& out, const std::vector<Instruments::Database>& databases);
-void write_storage_health(Exposition& out, const Instruments& instruments);
+void write_storage_health(Exposition& out, const std::vector<Instruments::Database>& databases,
+                          const StorageReport& report);
 void write_shards(Exposition& out, const strong::Report& report);
 void write_autopilot(Exposition& out, const Instruments& instruments);
 void write_workers(Exposition& out, const WorkerReport& report);

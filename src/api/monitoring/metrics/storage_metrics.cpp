@@ -95,11 +95,12 @@ void write_storage(Exposition& out, const std::vector<Instruments::Database>& da
     out.sample(database.db.pressure().permille / 1000.0, {{"db", database.name}});
 }
 
-void write_storage_health(Exposition& out, const Instruments& instruments) {
+void write_storage_health(Exposition& out, const std::vector<Instruments::Database>& databases,
+                          const StorageReport& report) {
   using engine::Health;
   using engine::WriteState;
   std::vector<std::pair<std::string, Health>> all;
-  for (const Instruments::Database& database : instruments.databases)
+  for (const Instruments::Database& database : databases)
     all.emplace_back(database.name, engine::maintenance(database.db).health());
   const auto samples = [&](std::uint64_t Health::*value) {
     for (const auto& [db, health] : all) out.sample(number(health.*value), {{"db", db}});
@@ -124,7 +125,6 @@ void write_storage_health(Exposition& out, const Instruments& instruments) {
   for (const auto& [db, health] : all) out.sample(number(health.damaged.size()), {{"db", db}});
   out.gauge("ouro_storage_rebuilding_ratio",
             "Share of the ring that is being rebuilt from other replicas after corruption.");
-  const StorageReport report = instruments.storage();
   out.sample(report.rebuilding);
   write_encryption(out, report.encryption);
 }

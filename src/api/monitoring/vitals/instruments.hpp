@@ -38,9 +38,16 @@ struct WorkerReport {
 /// Never changes once the node serves; all of it outlives whoever reads it.
 struct Instruments {
   struct Database {
-    std::string name;  ///< "data" or "meta".
+    std::string name;  ///< "data", "meta" or "strong".
     const engine::Db& db;
   };
+
+  /// `databases`, and that of strong buckets if `report` says that it is open.
+  std::vector<Database> all_databases(const strong::Report& report) const {
+    std::vector<Database> all = databases;
+    if (report.database != nullptr) all.push_back({"strong", *report.database});
+    return all;
+  }
 
   NodeId self{};
   std::function<Resources()> resources;  ///< Any thread.

@@ -74,9 +74,10 @@ Task<void> Recorder::tick() {
   vitals_.faults = instruments_.faults ? instruments_.faults() : std::vector<NodeFault>();
   for (NodeFault& fault : tls_faults(vitals_.resources.tls, vitals_.now))
     vitals_.faults.push_back(std::move(fault));
-  vitals_.stalled_shards = stalled_shards_in(instruments_.shards());
+  const strong::Report shards = instruments_.shards();
+  vitals_.stalled_shards = stalled_shards_in(shards);
   vitals_.relayed = relayed_peers(instruments_);
-  look_at_storage();
+  look_at_storage(shards);
   look_at_regions();
   note_dropped_hints();
   add_row();
@@ -93,9 +94,9 @@ void Recorder::take_resources() {
   if (seconds > 0) cores_used_ = (vitals_.resources.cpu_seconds - before) / seconds;
 }
 
-void Recorder::look_at_storage() {
+void Recorder::look_at_storage(const strong::Report& shards) {
   std::string problem;
-  for (const Instruments::Database& database : instruments_.databases) {
+  for (const Instruments::Database& database : instruments_.all_databases(shards)) {
     const engine::Pressure pressure = database.db.pressure();
     if (pressure.permille >= full) problem = pressure.reason;
   }

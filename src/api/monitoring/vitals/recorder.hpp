@@ -33,7 +33,7 @@ class Recorder {
  private:
   Task<std::string> tell_vitals(DocumentRequest request) const;
   void take_resources();
-  void look_at_storage();
+  void look_at_storage(const strong::Report& shards);
   void look_at_regions();
   void note_dropped_hints();
   void add_row();

@@ -54,6 +54,7 @@ executable('serve', 'serve/beast_server.cpp', 'serve/etcd_session.cpp', 'serve/m
   'serve/servers.cpp', 'serve/sessions.cpp', 'serve/strong_session.cpp',
   'serve/callgrind.cpp', 'serve/counter_restarts.cpp', 'serve/typed_load.cpp', 'serve/types.cpp',
   'serve/disk.cpp', 'serve/garage_session.cpp', 'serve/mongo_session.cpp', 'serve/replicated_peers.cpp', 'serve/routing.cpp',
+  'serve/ycsb.cpp', 'serve/ycsb_sessions.cpp',
   implicit_include_directories: false,
   link_depends: slow_clock, include_directories: here, dependencies: [client, boost, json, cli11])
 

@@ -61,13 +61,15 @@ def measure_production(result: Result) -> str:
             f"Ouro's compactions wrote {result.median('Ouro/put/compacted_mib'):,.0f} MiB during the PUTs.")
 
 
-def measure_eventual(result: Result) -> str:
-    keys, seconds = result.scaled(2000, 100), result.scaled(2)
-    for _ in range(result.rounds):
-        serve(result, f"--peers --keys {keys} --seconds {seconds}",
-              {"ouro_3": "Ouro", "garage_k2v_3": "Garage", "valkey_3": "Valkey"}, ["get", "put"])
-    return (f"{keys:,} keys and {seconds} s for each measurement, "
-            f"beside Garage {version('garage')} and Valkey {version('valkey-server')}.")
+def measure_ycsb(result: Result) -> str:
+    options, peer = result.options, version("mongodb")
+    command = [str(OURO.parent / "bench/serve"), "--ycsb", f"--ouro={OURO}", f"--rounds={result.rounds}",
+               *(f"--{name}={value}" for name, value in options.items())]
+    done = subprocess.run(command, stdout=subprocess.PIPE)
+    result.samples = json.loads(done.stdout or "{}")  # after a failure, they stay in the partial result
+    done.check_returncode()
+    return (f"{options['keys']:,} records, {options['memory-mib']} MiB of cache on each node, "
+            f"`shards={options['shards']}` and {options['seconds']:g} s in a round, beside MongoDB {peer}.")
 
 
 def measure_types(result: Result) -> str:
@@ -192,7 +194,7 @@ def measure_engine(result: Result) -> str:
     return f"{keys:,} keys, beside RocksDB {rocksdb} and LevelDB {leveldb}."
 
 
-MEASURE = {"production": measure_production, "eventual": measure_eventual, "types": measure_types,
+MEASURE = {"ycsb": measure_ycsb, "production": measure_production, "types": measure_types,
            "strong": measure_strong, "growth": measure_growth, "catch-up": measure_catch_up,
            "indexes": measure_indexes, "queries": measure_queries, "strong-indexes": measure_strong_indexes,
            "fan-out": measure_fan_out, "dynamodb": measure_dynamodb, "tenants": measure_tenants,

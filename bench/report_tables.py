@@ -1,41 +1,21 @@
 """Formats the results of bench/report as Markdown."""
-import math
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from typing import NamedTuple
 
+import report_ycsb
 from dynamodb import RATIOS
+from report_markdown import number, ratio, spread, table
 from report_result import Result
 
 SHARDS = (1, 4, 16, 64)
 REQUESTS = {"get": "GET", "put": "PUT"}
-UPDATES = {"document": "patch", "counter": "increment", "set": "add to a set"}
+UPDATES = {"counter": "increment", "set": "add to a set"}
 STRONG_WORKLOADS = {**REQUESTS, "cas": "compare-and-set", "txn": "transaction", "lock": "lock hand-over"}
 INDEX_WORKLOADS = {"query": "query", "build": "index build"}
 ITEM_REQUESTS = {"GetItem": "GetItem", "PutItem": "PutItem"}
 ENGINE_WORKLOADS = {"fillrandom": "put", "get": "get", "get_missing": "get of a missing key",
                     "scan": "scan of ten keys", "durable": "synced put"}
 HEAVY_LOADS = {"batches": "Batches of 1,000 writes", "hot-key": "A hot key", "scans": "Scans", "values": "8 MB values"}
-
-
-def number(value: float) -> str:
-    """Three significant digits."""
-    decimals = 2 - math.floor(math.log10(abs(value))) if value else 0
-    return f"{round(value, decimals):,.{max(decimals, 0)}f}"
-
-
-def spread(result: Result, name: str) -> str:
-    values = result.samples[name]
-    return f"{number(result.median(name))} ({number(min(values))}–{number(max(values))})"
-
-
-def ratio(result: Result, name: str, base: str) -> str:
-    return f"{result.median(name) / result.median(base):.2f}"
-
-
-def table(head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
-    lines = [" | ".join(map(str, row)) for row in (head, *rows)]
-    first, *rest = (f"| {line[0].upper()}{line[1:]} |" for line in lines)
-    return "\n".join([first, "|---" * len(head) + "|", *rest])
 
 
 def requests_table(result: Result, *servers: str) -> str:
@@ -119,8 +99,8 @@ def tenants_table(result: Result) -> str:
 
 
 TABLES: dict[str, Callable[[Result], str]] = {
+    "ycsb": report_ycsb.tables,
     "production": lambda result: requests_table(result, "Ouro", "etcd"),
-    "eventual": lambda result: requests_table(result, "Ouro", "Garage", "Valkey"),
     "types": lambda result: peers_table(result, "CPU, µs", UPDATES, "MongoDB"),
     "strong": strong_table,
     "growth": growth_table,
@@ -156,10 +136,8 @@ class Comparison(NamedTuple):
 RATE = "/ops_per_s"
 FAILOVER = {"failover": "failover"}
 COMPARISONS = (
-    Comparison("Eventual buckets", "eventual", "Garage", REQUESTS, 1, RATE),
-    Comparison("Eventual buckets", "eventual", "Valkey", REQUESTS, 0, RATE),
     Comparison("Eventual buckets with TLS and tokens", "production", "etcd", REQUESTS, 2, RATE),
-    Comparison("Documents, counters and sets", "types", "MongoDB", UPDATES, 3, is_cost=True),
+    Comparison("Counters and sets", "types", "MongoDB", UPDATES, 2, is_cost=True),
     Comparison("Strong buckets", "strong", "etcd", STRONG_WORKLOADS, 4, RATE),
     Comparison("Strong buckets of 8 shards", "strong", "etcd", STRONG_WORKLOADS, 0, RATE, own="sharded"),
     Comparison("Strong buckets", "strong", "etcd", FAILOVER, 0, "/seconds", True),
@@ -205,5 +183,7 @@ def provenance(results: Mapping[str, Result]) -> str:
 
 def blocks(results: Mapping[str, Result]) -> dict[str, str]:
     """The text for each pair of markers."""
-    return {"run": provenance(results), "summary": summary(results),
+    short = {name: result for name, result in results.items() if name != "ycsb"}
+    return {"run": provenance(short), "summary": summary(results),
+            "ycsb-summary": report_ycsb.summary(results["ycsb"]) if "ycsb" in results else "YCSB is not measured.",
             **{name: f"{TABLES[name](result)}\n\n{result.setup}" for name, result in results.items()}}

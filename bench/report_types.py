@@ -1,10 +1,9 @@
-"""Updates of documents, counters and sets on three nodes of Ouro, and on a replica set of MongoDB."""
+"""Updates of counters and sets on three nodes of Ouro, and on a replica set of MongoDB."""
 import concurrent.futures
 import contextlib
 import dataclasses
 import json
 import pathlib
-import uuid
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -15,8 +14,7 @@ from indexes_servers import MongoDB, call, wait
 
 CLIENTS = 16
 KEYS = 160
-TYPES = ("document", "counter", "set")
-DOCUMENT = {f"f{number}": uuid.uuid5(uuid.NAMESPACE_OID, str(number)).hex + "x" * 10 for number in range(20)}
+TYPES = ("counter", "set")
 
 
 @dataclasses.dataclass
@@ -46,11 +44,9 @@ def ouro() -> Iterator[Store]:
             call(clients[0], "PUT", f"/v1/buckets/{kind}", {"type": kind})
         for node in servers.nodes:
             wait(lambda: '"type": "set"' in json.dumps(call(node, "GET", "/v1/buckets/set")), "the types are known")
-        for number in range(KEYS):
-            call(clients[0], "PUT", f"/v1/kv/document/k{number}", DOCUMENT)
 
         def update(kind: str, client: int, key: str, number: int) -> None:
-            method, query, body = {"document": ("PATCH", "", {"at": number}), "counter": ("POST", "?add=1", None),
+            method, query, body = {"counter": ("POST", "?add=1", None),
                                    "set": ("PATCH", "", {"add": [str(number)]})}[kind]
             call(clients[client], method, f"/v1/kv/{kind}/{key}{query}", body)
         yield Store("Ouro", servers.cpu_seconds, update)
@@ -75,11 +71,10 @@ def mongodb(folder: pathlib.Path, tools: pathlib.Path) -> Iterator[Store]:
         wait(lambda: primary.admin.command("hello")["isWritablePrimary"], "MongoDB has a primary")
         for kind in TYPES:
             primary.bench.get_collection(kind, write_concern=pymongo.WriteConcern(w=3)).insert_many(
-                {"_id": f"k{number}", **(DOCUMENT if kind == "document" else {})} for number in range(KEYS))
+                {"_id": f"k{number}"} for number in range(KEYS))
 
         def update(kind: str, client: int, key: str, number: int) -> None:
-            change = {"document": {"$set": {"at": number}}, "counter": {"$inc": {"n": 1}},
-                      "set": {"$addToSet": {"members": str(number)}}}[kind]
+            change = {"counter": {"$inc": {"n": 1}}, "set": {"$addToSet": {"members": str(number)}}}[kind]
             if primary.bench[kind].update_one({"_id": key}, change).modified_count != 1:
                 raise RuntimeError(f"MongoDB did not update the {kind} {key}")
         yield Store(f"MongoDB {members[0].version()}", lambda: sum(member.cpu() for member in members), update)

@@ -42,6 +42,19 @@ DiskTraffic disk_traffic(const std::string& directory) {
   return {fields[sectors_read] / 2, fields[sectors_written] / 2};
 }
 
+double allocated_bytes(const std::string& directory) {
+  double bytes = 0;
+  std::error_code deleted;  // by the server, meanwhile
+  for (std::filesystem::directory_iterator entry(directory, deleted), end; !deleted && entry != end;
+       entry.increment(deleted)) {
+    struct stat status {};
+    if (::lstat(entry->path().c_str(), &status) != 0) continue;
+    bytes += S_ISDIR(status.st_mode) ? allocated_bytes(entry->path())
+                                     : 512 * static_cast<double>(status.st_blocks);
+  }
+  return bytes;
+}
+
 std::jthread keep_uncached(const std::string& directory) {
   drop_cached_files(directory);
   return std::jthread([directory](const std::stop_token& stop) {

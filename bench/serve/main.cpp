@@ -4,6 +4,7 @@
 #include "bench/serve/report.hpp"
 #include "bench/serve/runner.hpp"
 #include "bench/serve/types.hpp"
+#include "bench/serve/ycsb.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -74,7 +75,8 @@ void add_size_options(CLI::App& app, Settings& settings) {
   app.add_option("--connections", settings.connections)->check(CLI::PositiveNumber);
   app.add_option("--rounds", settings.rounds)->check(CLI::PositiveNumber);
   app.add_option("--seconds", settings.seconds, "Of each measurement")->check(CLI::PositiveNumber);
-  app.add_option("--memory-mib", settings.memory_mib, "memory_mib of Ouro's secured clusters")
+  app.add_option("--memory-mib", settings.memory_mib,
+                 "memory_mib of Ouro's secured clusters; with --ycsb, each node's cache")
       ->check(CLI::PositiveNumber);
   app.add_option("--large-values", settings.large_values, "Keys of get_large and put_large")
       ->check(CLI::PositiveNumber);
@@ -94,16 +96,40 @@ void add_types_options(CLI::App& app, Settings& settings, bool& types) {
       ->check(CLI::Range(1, 50));
 }
 
+void add_ycsb_options(CLI::App& app, Settings& settings, bool& ycsb) {
+  app.add_flag(
+         "--ycsb", ycsb,
+         "YCSB, as JSON. --servers: eventual, strong, mongodb. --workloads: a to f, sustained")
+      ->excludes("--quick", "--profile", "--security", "--strong", "--production", "--peers",
+                 "--guard", "--types");
+  app.add_option("--rate", settings.rate, "Of the workload sustained; 0: 70% of the server's peak")
+      ->check(CLI::NonNegativeNumber)
+      ->needs("--ycsb");
+}
+
 void warn_about_missing(const Settings& settings, const std::vector<Server>& all) {
   for (const std::string& name : settings.servers)
     if (std::ranges::count(all, name, &Server::name) == 0)
       std::fprintf(stderr, "%s is unknown or not on the PATH, and is left out\n", name.c_str());
 }
 
+int compare_servers(const Settings& settings, const std::string& directory) {
+  const std::vector<Server> all = settings.strong
+                                      ? strong_servers(settings.ouro, settings.shards)
+                                      : servers(settings.ouro, settings.baseline,
+                                                settings.small_memory_mib, settings.memory_mib);
+  warn_about_missing(settings, all);
+  const Results results = run_all(settings, all, directory);
+  const std::string tables = to_tables(settings, all, results);
+  std::fputs(tables.c_str(), settings.json ? stderr : stdout);
+  if (settings.json) std::fputs(to_json(settings, all, results).c_str(), stdout);
+  return results.empty() ? 1 : 0;
+}
+
 int run(int count, char** words) {
   Settings settings;
   bool guard = false, profile = false, security = false, types = false, production = false;
-  bool peers = false;
+  bool peers = false, ycsb = false;
   std::uint16_t beast_port = 0;
   CLI::App app("Ouro's server next to those that this machine has, see bench/README.md.");
   app.add_flag("--quick", settings.quick, "A reduced form, within 50 seconds");
@@ -123,6 +149,7 @@ int run(int count, char** words) {
       ->excludes("--strong");
   app.add_flag("--guard", guard, "Fail if a request takes too many instructions; needs valgrind");
   add_types_options(app, settings, types);
+  add_ycsb_options(app, settings, ycsb);
   add_size_options(app, settings);
   app.add_option("--servers", settings.servers, "Only these")->delimiter(',');
   app.add_option("--workloads", settings.workloads, "Only these")->delimiter(',');
@@ -147,17 +174,9 @@ int run(int count, char** words) {
   if (profile && security) return run_security_profile(settings, scratch.path());
   if (profile) return run_profile(settings, scratch.path());
   if (guard) return run_guard(settings, scratch.path());
+  if (ycsb) return run_ycsb(settings, scratch.path());
   if (types) return run_types(settings, scratch.path());
-  const std::vector<Server> all = settings.strong
-                                      ? strong_servers(settings.ouro, settings.shards)
-                                      : servers(settings.ouro, settings.baseline,
-                                                settings.small_memory_mib, settings.memory_mib);
-  warn_about_missing(settings, all);
-  const Results results = run_all(settings, all, scratch.path());
-  const std::string tables = to_tables(settings, all, results);
-  std::fputs(tables.c_str(), settings.json ? stderr : stdout);
-  if (settings.json) std::fputs(to_json(settings, all, results).c_str(), stdout);
-  return results.empty() ? 1 : 0;
+  return compare_servers(settings, scratch.path());
 }
 
 }  // namespace

@@ -39,8 +39,24 @@ MongoDocument mongo_upsert(const client::Operation& operation, const Form& form)
 
 }  // namespace
 
-void MongoSession::ask(const client::Operation& operation, std::string& out) {
+void append_mongo_message(std::string& out, std::string_view command) {
   constexpr std::size_t head_size = 21, op_msg = 2013;
+  put_mongo_int32(out, head_size + command.size());
+  out.append(8, '\0');  // the ids of the request and of what it responds to
+  put_mongo_int32(out, op_msg);
+  out.append(5, '\0');  // no flags, and a section of kind 0
+  out += command;
+}
+
+std::string_view first_mongo_message(std::string_view in) {
+  if (in.size() < 4) return {};
+  std::size_t size = 0;
+  for (std::size_t i = 4; i-- > 0;) size = size << 8 | static_cast<unsigned char>(in[i]);
+  if (in.size() < size) return {};
+  return in.substr(0, size);
+}
+
+void MongoSession::ask(const client::Operation& operation, std::string& out) {
   reads_ = command_.empty() && operation.action == client::Action::read;
   std::string body;
   if (!command_.empty())
@@ -48,25 +64,18 @@ void MongoSession::ask(const client::Operation& operation, std::string& out) {
   else
     MongoDocument::to_bson(reads_ ? mongo_find(operation.key) : mongo_upsert(operation, form_),
                            body);
-  put_mongo_int32(out, head_size + body.size());
-  out.append(8, '\0');  // the ids of the request and of what it responds to
-  put_mongo_int32(out, op_msg);
-  out.append(5, '\0');  // no flags, and a section of kind 0
-  out += body;
+  append_mongo_message(out, body);
 }
 
 // Responses are searched instead of parsed, because the JSON library lacks BSON's timestamps.
 client::Session::Taken MongoSession::take(std::string_view in, std::string& /*out*/) {
-  if (in.size() < 4) return {};
-  std::size_t size = 0;
-  for (std::size_t i = 4; i-- > 0;) size = size << 8 | static_cast<unsigned char>(in[i]);
-  if (in.size() < size) return {};
-  const std::string_view response = in.substr(0, size);
+  const std::string_view response = first_mongo_message(in);
+  if (response.empty()) return {};
   std::string value_head{'\5', 'v', '\0'};
   put_mongo_int32(value_head, form_.size);
   const bool ok = reads_ ? response.find(value_head) != response.npos
                          : response.find("errmsg") == response.npos;
-  return {.bytes = size, .answered = true, .ok = ok};
+  return {.bytes = response.size(), .answered = true, .ok = ok};
 }
 
 }  // namespace ouro::bench

@@ -10,6 +10,11 @@
 
 namespace ouro::bench {
 
+/// Appends the message that carries a command in BSON.
+void append_mongo_message(std::string& out, std::string_view command);
+/// The message that `in` begins with; empty if it is incomplete.
+std::string_view first_mongo_message(std::string_view in);
+
 /// Finds and upserts by `_id`. Reads and writes have the concern `majority`, and writes are
 /// journaled.
 class MongoSession final : public client::Session {

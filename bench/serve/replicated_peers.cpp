@@ -9,6 +9,7 @@
 #include <chrono>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <random>
 #include <thread>
 #include <utility>
@@ -70,22 +71,26 @@ std::optional<Running> start_kvrocks(const std::string& directory) {
                           "rocksdb.block_cache_size 512\nlog-level warning\n");
 }
 
-std::optional<Running> start_mongodb(const std::string& directory) {
+/// The engine's own setting overrides --wiredTigerCacheSizeGB, whose minimum is 256 MB.
+std::optional<Running> start_mongodb(unsigned cache_mib, const std::string& directory) {
   const unsigned first = free_ports(peer_nodes);
   Running running;
   std::string initiate = R"({"replSetInitiate":{"_id":"bench","members":[)";
   for (unsigned i = 0; i < peer_nodes; ++i) {
-    const std::vector<std::string> command{"mongod",
-                                           "--dbpath=" + node_directory(directory, i),
-                                           "--port=" + std::to_string(first + i),
-                                           "--bind_ip=127.0.0.1",
-                                           "--nounixsocket",
-                                           "--replSet=bench",
-                                           "--quiet",
-                                           "--wiredTigerCacheSizeGB=0.5",
-                                           "--oplogSize=990",
-                                           "--slowms=100000",
-                                           "--setParameter=diagnosticDataCollectionEnabled=false"};
+    const std::vector<std::string> command{
+        "mongod",
+        "--dbpath=" + node_directory(directory, i),
+        "--port=" + std::to_string(first + i),
+        "--bind_ip=127.0.0.1",
+        "--nounixsocket",
+        "--replSet=bench",
+        "--quiet",
+        "--wiredTigerCacheSizeGB=0.5",
+        "--wiredTigerEngineConfigString=cache_size=" + std::to_string(cache_mib) + "M",
+        "--oplogSize=990",
+        "--slowms=100000",
+        "--setParameter=shutdownTimeoutMillisForSignaledShutdown=0",
+        "--setParameter=diagnosticDataCollectionEnabled=false"};
     if (!add_process(running, command, directory, first + i)) return std::nullopt;
     initiate.append(i == 0 ? R"({"priority":1)" : R"(,{"priority":0)");
     initiate.append(R"(,"_id":)").append(std::to_string(i));
@@ -198,7 +203,7 @@ Server* add_peer(std::vector<Server>& all, const std::string& name, const std::s
 
 }  // namespace
 
-std::vector<Server> replicated_peers() {
+std::vector<Server> replicated_peers(unsigned mongodb_cache_mib) {
   std::vector<Server> all;
   for (const bool k2v : {true, false}) {
     Server* const garage = add_peer(all, k2v ? "garage_k2v_3" : "garage_s3_3",
@@ -210,7 +215,7 @@ std::vector<Server> replicated_peers() {
     garage->batches = false;
   }
   if (Server* const mongodb = add_peer(all, "mongodb_3", "MongoDB", "mongod")) {
-    mongodb->start = start_mongodb;
+    mongodb->start = std::bind_front(start_mongodb, mongodb_cache_mib);
     mongodb->sessions = sessions_with<MongoSession>();
     mongodb->evictable = true;
   }

@@ -9,6 +9,6 @@ namespace ouro::bench {
 
 /// Those whose programs are on the PATH. Each has three nodes on the loopback interface, and
 /// acknowledges a write once two have synced it.
-std::vector<Server> replicated_peers();
+std::vector<Server> replicated_peers(unsigned mongodb_cache_mib = 512);
 
 }  // namespace ouro::bench

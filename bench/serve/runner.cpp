@@ -20,25 +20,8 @@ namespace {
 using client::KeyChoice;
 using client::Mix;
 
-bool wanted(const std::vector<std::string>& names, const std::string& name) {
-  return names.empty() || std::ranges::find(names, name) != names.end();
-}
-
 std::chrono::nanoseconds seconds(double count) {
   return std::chrono::nanoseconds(static_cast<std::int64_t>(count * 1e9));
-}
-
-Figures figures_of(const client::LoadResult& result, double cpu_seconds) {
-  const HistogramCounts all = result.all();
-  const std::uint64_t served = all.total() - result.failed;
-  const auto operations = static_cast<double>(std::max<std::uint64_t>(served, 1));
-  const auto us = [&all](double share) { return static_cast<double>(all.percentile(share)) / 1e3; };
-  return {{"ops_per_s", static_cast<double>(served) / result.seconds},
-          {"p50_us", us(0.5)},
-          {"p99_us", us(0.99)},
-          {"p999_us", us(0.999)},
-          {"cpu_us", cpu_seconds * 1e6 / operations},
-          {"failed", static_cast<double>(result.failed + result.lost)}};
 }
 
 /// `action` for the keys from `first` to before `end`, in steps of `step`.
@@ -81,7 +64,7 @@ class Trial {
   /// Waits until background work such as compaction has ended, and with `warm` reads every key for
   /// up to 20 seconds, so that a workload does not pay for the one before it.
   void settle(bool warm) const {
-    await_idle(settings_.quick ? 0.5 : 60);
+    running_.await_idle(settings_.quick ? 0.5 : 60, server_.scale);
     if (warm && server_.writes && server_.large_keys == 0)
       run(load_options(0, 20), {}, each_key(client::Action::read, 0, keys_, 1));
   }
@@ -115,20 +98,19 @@ class Trial {
     const std::jthread evictor = asked.cold ? keep_uncached(directory) : std::jthread();
     const DiskTraffic disk_before = disk_traffic(directory);
     const double compacted_before = compacted_mib();
-    const double before = cpu();
+    const double before = running_.cpu_seconds();
     const auto result = run(options, form, next);
     if (!result) return std::nullopt;
-    if (settings_.deferred_work && asked.mix.update > 0) await_idle(2);
+    if (settings_.deferred_work && asked.mix.update > 0) running_.await_idle(2, server_.scale);
     // What warming up took is in the difference, so it is taken out by its share of the time.
     const double counted = time / (time + warm_up);
-    Figures figures = figures_of(*result, (cpu() - before) * counted);
+    Figures figures = figures_of(*result, (running_.cpu_seconds() - before) * counted);
     const DiskTraffic disk = disk_traffic(directory);
     const double share = counted / std::max(1.0, static_cast<double>(result->operations()));
     figures["disk_read_kib"] = (disk.read_kib - disk_before.read_kib) * share;
     figures["disk_written_kib"] = (disk.written_kib - disk_before.written_kib) * share;
     figures["compacted_mib"] = compacted_mib() - compacted_before;
-    for (const Process& process : running_.processes)
-      figures["peak_mib"] = std::max(figures["peak_mib"], peak_mib_of(process.pid()));
+    figures["peak_mib"] = running_.peak_mib();
     return figures;
   }
 
@@ -158,21 +140,6 @@ class Trial {
   std::pair<std::uint64_t, std::uint64_t> key_range(std::size_t size) const {
     if (size == value_bytes) return {0, keys_};
     return {keys_ + 100, keys_ + 100 + settings_.large_values};
-  }
-
-  void await_idle(double seconds_max) const {
-    constexpr double interval = 0.25, idle_share = 0.15;
-    for (int i = 0; i * interval < seconds_max; ++i) {
-      const double before = cpu();
-      std::this_thread::sleep_for(seconds(interval));
-      if (cpu() - before < idle_share * interval * server_.scale) break;
-    }
-  }
-
-  double cpu() const {
-    double seconds = 0;
-    for (const Process& process : running_.processes) seconds += cpu_seconds_of(process.pid());
-    return seconds;
   }
 
   /// 0 for a peer.
@@ -243,21 +210,6 @@ Figures medians(const std::vector<Figures>& rounds) {
   return all;
 }
 
-/// Starts a server and writes its keys. A failure is reported on stderr.
-std::optional<Running> start_loaded(const Settings& settings, const Server& server,
-                                    const std::string& place) {
-  std::filesystem::create_directories(place);
-  std::optional<Running> running = server.start(place);
-  if (!running) {
-    std::fprintf(stderr, "%s did not come up\n%s", server.name.c_str(),
-                 output_of("tail -n 5 '" + place + "/log'").c_str());
-  } else if (server.writes && !Trial(settings, server, *running).load()) {
-    std::fprintf(stderr, "%s: the keys could not be loaded\n", server.name.c_str());
-    running.reset();
-  }
-  return running;
-}
-
 /// An optional workload must not draw the keys that the one before it has left in the caches.
 std::uint64_t seed_of(const Asked& asked, unsigned round) {
   return asked.optional ? hash64(asked.name, round) : round;
@@ -303,6 +255,37 @@ std::map<std::string, Figures> run_server(const Settings& settings, const Server
 }
 
 }  // namespace
+
+bool wanted(const std::vector<std::string>& names, const std::string& name) {
+  return names.empty() || std::ranges::find(names, name) != names.end();
+}
+
+Figures figures_of(const client::LoadResult& result, double cpu_seconds) {
+  const HistogramCounts all = result.all();
+  const std::uint64_t served = all.total() - result.failed;
+  const auto operations = static_cast<double>(std::max<std::uint64_t>(served, 1));
+  const auto us = [&all](double share) { return static_cast<double>(all.percentile(share)) / 1e3; };
+  return {{"ops_per_s", static_cast<double>(served) / result.seconds},
+          {"p50_us", us(0.5)},
+          {"p99_us", us(0.99)},
+          {"p999_us", us(0.999)},
+          {"cpu_us", cpu_seconds * 1e6 / operations},
+          {"failed", static_cast<double>(result.failed + result.lost)}};
+}
+
+std::optional<Running> start_loaded(const Settings& settings, const Server& server,
+                                    const std::string& place) {
+  std::filesystem::create_directories(place);
+  std::optional<Running> running = server.start(place);
+  if (!running) {
+    std::fprintf(stderr, "%s did not come up\n%s", server.name.c_str(),
+                 output_of("tail -n 5 '" + place + "/log'").c_str());
+  } else if (server.writes && !Trial(settings, server, *running).load()) {
+    std::fprintf(stderr, "%s: the keys could not be loaded\n", server.name.c_str());
+    running.reset();
+  }
+  return running;
+}
 
 const std::vector<Asked>& workloads(const Settings& settings) {
   constexpr Mix reads{.keys = KeyChoice::uniform};

@@ -2,11 +2,13 @@
 #pragma once
 
 #include "bench/serve/servers.hpp"
+#include "client/load/load.hpp"
 #include "client/load/workload.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,11 +25,12 @@ struct Settings {
   std::string ouro;                    ///< The program; empty: the one built beside this.
   std::string baseline;                ///< Another build of it, or empty.
   unsigned small_memory_mib = 64;      ///< Of the node whose data is ten times as large.
-  unsigned memory_mib = 512;           ///< Of each node of a secured cluster.
+  unsigned memory_mib = 512;           ///< Of each node of a secured cluster, and of --ycsb.
   std::uint64_t large_values = 400;    ///< The keys of the workloads with large values.
   /// The CPU time of writes includes what the server does in up to two seconds after them.
   bool deferred_work = false;
   unsigned shards = 8;
+  double rate = 0;  ///< Of YCSB's sustained run; 0: a share of the server's own peak.
   std::uint64_t members = 1'000'000;  ///< Of the large set of --types.
   unsigned restarts = 100;
   unsigned restart_burst = 20;  ///< Restarts between two waits for the boots to be closed.
@@ -65,6 +68,16 @@ inline constexpr const char* failover = "failover";
 /// merges wrote on all nodes), "disk_read_kib" and "disk_written_kib" (of the device, for each
 /// operation). Batches count as one operation.
 using Figures = std::map<std::string, double>;
+
+/// The figures from "ops_per_s" to "failed".
+Figures figures_of(const client::LoadResult& result, double cpu_seconds);
+
+/// Whether Settings::servers or Settings::workloads selects `name`.
+bool wanted(const std::vector<std::string>& names, const std::string& name);
+
+/// Starts a server and writes its keys. A failure is reported on stderr.
+std::optional<Running> start_loaded(const Settings& settings, const Server& server,
+                                    const std::string& place);
 
 /// By workload and server: the medians of all rounds.
 using Results = std::map<std::string, std::map<std::string, Figures>>;

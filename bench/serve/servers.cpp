@@ -4,6 +4,7 @@
 
 #include <signal.h>
 
+#include <algorithm>
 #include <chrono>
 #include <filesystem>
 #include <fstream>
@@ -294,17 +295,19 @@ std::string curl_of(const client::Endpoint& node, const std::string& path) {
   return "curl -sf --noproxy '*' --max-time 10 " + node.url() + path;
 }
 
-std::optional<Running> start_strong(const std::string& program, const std::string& directory,
-                                    unsigned shards) {
-  std::optional<Running> running = start_demo({program, "demo"}, directory, 3);
+/// Three nodes whose bucket "bench" has `properties`.
+std::optional<Running> start_with_bucket(const std::string& program, unsigned memory_mib,
+                                         const std::string& properties,
+                                         const std::string& directory) {
+  std::optional<Running> running = start_demo(demo_with_memory(program, memory_mib), directory, 3);
   if (!running) return std::nullopt;
-  const std::string create = "'" + program +
-                             "' bucket set bench conflict=strong shards=" + std::to_string(shards) +
-                             " --node " + running->nodes.front().url();
+  const std::string create = "'" + program + "' bucket set bench " + properties + " --node " +
+                             running->nodes.front().url();
   // It is rejected until the nodes can reach each other.
   for (int attempt = 0; attempt < 40; ++attempt) {
-    if (!output_of(create).empty()) return running;
-    std::this_thread::sleep_for(std::chrono::milliseconds(250));
+    const bool created = !output_of(create).empty();
+    std::this_thread::sleep_for(std::chrono::milliseconds(500));  // the other nodes learn of it
+    if (created) return running;
   }
   return std::nullopt;
 }
@@ -356,6 +359,27 @@ Server secure_etcd_cluster(const std::string& version, const std::string& ouro) 
 
 }  // namespace
 
+double Running::cpu_seconds() const {
+  double seconds = 0;
+  for (const Process& process : processes) seconds += cpu_seconds_of(process.pid());
+  return seconds;
+}
+
+double Running::peak_mib() const {
+  double peak = 0;
+  for (const Process& process : processes) peak = std::max(peak, peak_mib_of(process.pid()));
+  return peak;
+}
+
+void Running::await_idle(double seconds_max, unsigned scale) const {
+  constexpr double interval = 0.25, idle_share = 0.15;
+  for (int i = 0; i * interval < seconds_max; ++i) {
+    const double before = cpu_seconds();
+    std::this_thread::sleep_for(std::chrono::duration<double>(interval));
+    if (cpu_seconds() - before < idle_share * interval * scale) break;
+  }
+}
+
 std::optional<client::Credentials> create_security(const std::string& ouro,
                                                    const std::string& directory, unsigned nodes) {
   const std::string security = directory + "/security";
@@ -380,13 +404,16 @@ std::string write_plain_key_file(const std::string& directory) {
   return path;
 }
 
+Server bucket_server(const std::string& ouro, unsigned memory_mib, const std::string& properties) {
+  Server server = demo_server("ouro", version_of(ouro), ouro, 3);
+  server.start = std::bind_front(start_with_bucket, ouro, memory_mib, properties);
+  return server;
+}
+
 std::vector<Server> strong_servers(const std::string& ouro, unsigned shards) {
-  Server own =
-      demo_server("ouro", version_of(ouro) + ", " + std::to_string(shards) + " shards", ouro, 3);
+  Server own = bucket_server(ouro, 512, "conflict=strong shards=" + std::to_string(shards));
+  own.version += ", " + std::to_string(shards) + " shards";
   own.consistency = "linearizable";
-  own.start = [ouro, shards](const std::string& place) {
-    return start_strong(ouro, place, shards);
-  };
   own.sessions = [](const Form& form) {
     return form.pattern == Pattern::plain ? make_ouro(form) : make_numbered<StrongSession>(form);
   };

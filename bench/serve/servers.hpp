@@ -22,6 +22,13 @@ struct Running {
   std::vector<client::Endpoint> nodes;
   client::Credentials credentials;
   std::string alpn;  ///< As LoadOptions::alpn.
+
+  /// Of all its processes, so far.
+  double cpu_seconds() const;
+  /// Of its largest process, so far.
+  double peak_mib() const;
+  /// Waits until background work has ended. `scale` is Server::scale.
+  void await_idle(double seconds_max, unsigned scale = 1) const;
 };
 
 struct Server {
@@ -57,6 +64,9 @@ struct Server {
 /// `memory_mib` for those of secured clusters.
 std::vector<Server> servers(const std::string& ouro, const std::string& baseline,
                             unsigned small_memory_mib, unsigned memory_mib);
+
+/// Three nodes of Ouro whose bucket has `properties`, as `ouro bucket set` takes them.
+Server bucket_server(const std::string& ouro, unsigned memory_mib, const std::string& properties);
 
 /// Three nodes of Ouro with a strong bucket, and of etcd if this machine has it.
 std::vector<Server> strong_servers(const std::string& ouro, unsigned shards);

@@ -1,0 +1,26 @@
+"""Numbers and tables as bench/report prints them."""
+import math
+from collections.abc import Iterable, Sequence
+
+from report_result import Result
+
+
+def number(value: float) -> str:
+    """Three significant digits."""
+    decimals = 2 - math.floor(math.log10(abs(value))) if value else 0
+    return f"{round(value, decimals):,.{max(decimals, 0)}f}"
+
+
+def spread(result: Result, name: str) -> str:
+    values = result.samples[name]
+    return f"{number(result.median(name))} ({number(min(values))}–{number(max(values))})"
+
+
+def ratio(result: Result, name: str, base: str) -> str:
+    return f"{result.median(name) / result.median(base):.2f}"
+
+
+def table(head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
+    lines = [" | ".join(map(str, row)) for row in (head, *rows)]
+    first, *rest = (f"| {line[0].upper()}{line[1:]} |" for line in lines)
+    return "\n".join([first, "|---" * len(head) + "|", *rest])

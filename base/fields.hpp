@@ -59,22 +59,23 @@ class FieldEncoder {
  public:
   static constexpr bool decoding = false;
 
-  /// `extended`: also writes the fields that are listed with added().
-  explicit FieldEncoder(std::string& out, bool extended = false) : out_(out), extended_(extended) {}
+  /// Also writes the fields that were added in the formats up to `format`.
+  explicit FieldEncoder(std::string& out, unsigned format = 1) : out_(out), format_(format) {}
 
   template <class... T>
   void operator()(const T&... values) {
     (put(values), ...);
   }
 
-  /// Fields that only the extended format has, at any depth of the value.
+  /// Fields that only `format` and later ones have, at any depth of the value.
   template <class... T>
-  void added(const T&... values) {
-    if (extended_)
+  void added_in(unsigned format, const T&... values) {
+    if (format <= format_)
       (put(values), ...);
-    else
-      complete_ = complete_ && (is_default(values) && ...);
+    else if (format > needed_format_ && !(is_default(values) && ...))
+      needed_format_ = format;
   }
+  void added(const auto&... values) { added_in(2, values...); }
 
   /// Whether optional fields at the end follow. The encoder writes them if `present`; the decoder
   /// reads them if any input is left.
@@ -83,8 +84,8 @@ class FieldEncoder {
   /// Makes a decoder fail unless `condition` holds.
   static void require(bool /*condition*/) {}
 
-  /// False if an added() field that does not have its default value was omitted.
-  bool complete() const { return complete_; }
+  /// The lowest format that omits only default values, among the fields that were described.
+  unsigned needed_format() const { return needed_format_; }
 
   /// For types that have their own encoding function.
   std::string& bytes() { return out_; }
@@ -160,8 +161,8 @@ class FieldEncoder {
   }
 
   std::string& out_;
-  bool extended_;
-  bool complete_ = true;
+  unsigned format_;
+  unsigned needed_format_ = format_;
 };
 
 /// Reads fields into default-constructed values. The input must outlive it. See FieldEncoder for
@@ -184,11 +185,12 @@ class FieldDecoder {
   }
 
   template <class... T>
-  void added(T&... values) {
-    if (extended_) (get(values), ...);
+  void added_in(unsigned format, T&... values) {
+    if (format <= format_) (get(values), ...);
   }
-  /// The remaining input has the extended format.
-  void extend() { extended_ = true; }
+  void added(auto&... values) { added_in(2, values...); }
+  /// Of the remaining input.
+  void set_format(unsigned format) { format_ = format; }
 
   bool trailing(bool /*present*/ = true) const { return in_.ok() && !in_.finished(); }
   void require(bool condition) {
@@ -301,7 +303,7 @@ class FieldDecoder {
 
   const SharedBytes* source_ = nullptr;
   Reader in_;
-  bool extended_ = false;
+  unsigned format_ = 1;
 };
 
 std::string encode_fields(const auto&... values) {

@@ -4,6 +4,7 @@
 #include "base/byte_slice.hpp"
 #include "base/shared_bytes.hpp"
 #include "runtime/clock.hpp"
+#include "strong/history.hpp"
 
 #include <boost/system/result.hpp>
 
@@ -320,6 +321,14 @@ struct Watch {
 struct EventValue {
   std::string content_type{};
   SharedBytes bytes{};
+  std::string meta{};  ///< From Feature::history on.
+};
+
+/// What a change has replaced.
+struct OldValue {
+  Revision etag = 0;
+  WallTime expires = 0;  ///< 0: never.
+  EventValue value{};
 };
 
 struct Change {

@@ -3,45 +3,62 @@
 #include "base/fields.hpp"
 #include "strong/model/fields.hpp"
 
+#include <array>
+#include <type_traits>
 #include <utility>
 
 namespace ouro::strong {
 namespace {
 
-/// Begins a row in format 2. A row in format 1 begins with a varint, which is never padded so.
-constexpr std::string_view extended_row_mark("\x80\x00", 2);
+/// What precedes a value in the formats from 1 on.
+using FormatMarks = std::array<std::string_view, stamped_format>;
+/// A row in format 1 begins with a varint, which is never padded like these marks.
+constexpr FormatMarks row_marks{"", std::string_view("\x80\x00", 2),
+                                std::string_view("\x83\x00", 2)};
+constexpr FormatMarks message_marks{"\1", "\2", "\3"};
 
 /// In place of a request's version: Splits follow, and then the request.
 constexpr char routed_request_mark = 0x40;
 /// The same, with required_tables() after the Splits.
 constexpr char table_request_mark = 0x41;
 
-/// Uses format 1 if that can represent the value, so that release 0.2.0 can read it.
+unsigned format_of_row(std::string_view bytes) {
+  unsigned format = stamped_format;
+  while (!bytes.starts_with(row_marks[format - 1])) --format;
+  return format;
+}
+
+/// Uses the lowest format that can represent the value, so that earlier releases can read it.
 template <class T>
-std::string encode_lowest_format(const T& value, std::string_view basic_mark,
-                                 std::string_view extended_mark, std::string out) {
-  FieldEncoder basic(out.assign(basic_mark), false);
-  basic(value);
-  if (!basic.complete()) FieldEncoder(out.assign(extended_mark), true)(value);
-  return out;
+std::string encode_lowest_format(const T& value, const FormatMarks& marks, std::string out) {
+  unsigned format = 1;
+  // This only saves a pass, for the rows of every write.
+  if constexpr (std::is_same_v<T, StateRow>) format = value.log.clock != 0 ? stamped_format : 1;
+  if constexpr (std::is_same_v<T, EventRow>) format = value.clock != 0 ? stamped_format : 1;
+  while (true) {
+    FieldEncoder encoder(out.assign(marks[format - 1]), format);
+    encoder(value);
+    if (encoder.needed_format() == format) return out;
+    format = encoder.needed_format();
+  }
 }
 
 template <class T>
 SharedBytes encode_versioned(const T& message) {
   std::string buffer;
   buffer.reserve(256);
-  return SharedBytes(encode_lowest_format(message, "\1", "\2", std::move(buffer)));
+  return SharedBytes(encode_lowest_format(message, message_marks, std::move(buffer)));
 }
 
 template <class T>
 std::optional<T> decode_versioned(const SharedBytes& bytes) {
   FieldDecoder<> decoder(bytes);
-  std::uint64_t version = 0;
+  unsigned version = 0;
   decoder(version);
-  if (version == 2) decoder.extend();
+  decoder.set_format(version);
   std::optional<T> message(std::in_place);
   decoder(*message);
-  if (version < 1 || version > 2 || !decoder.done()) message.reset();
+  if (version < 1 || version > stamped_format || !decoder.done()) message.reset();
   return message;
 }
 
@@ -65,16 +82,16 @@ template <class T>
 std::string to_bytes(const T& value) {
   std::string buffer;
   buffer.reserve(63);  // a state row, or what precedes a value
-  return encode_lowest_format(value, "", extended_row_mark, std::move(buffer));
+  return encode_lowest_format(value, row_marks, std::move(buffer));
 }
 
 template <class T>
 std::optional<T> from_bytes(const SharedBytes& bytes) {
-  const bool extended = bytes.view().starts_with(extended_row_mark);
+  const unsigned format = format_of_row(bytes.view());
   SharedBytes rest;
-  if (extended) rest = bytes.part(extended_row_mark.size());
-  FieldDecoder<> decoder(extended ? rest : bytes);
-  if (extended) decoder.extend();
+  if (format > 1) rest = bytes.part(row_marks[format - 1].size());
+  FieldDecoder<> decoder(format > 1 ? rest : bytes);
+  decoder.set_format(format);
   std::optional<T> value(std::in_place);
   decoder(*value);
   if (!decoder.done()) value.reset();
@@ -107,6 +124,8 @@ template std::string to_bytes(const IndexStateRow&);
 template std::optional<IndexStateRow> from_bytes(const SharedBytes&);
 template std::string to_bytes(const TablesRow&);
 template std::optional<TablesRow> from_bytes(const SharedBytes&);
+template std::string to_bytes(const StreamRow&);
+template std::optional<StreamRow> from_bytes(const SharedBytes&);
 template std::string to_bytes(const PinRow&);
 template std::optional<PinRow> from_bytes(const SharedBytes&);
 template std::string to_bytes(const Cursor&);
@@ -115,7 +134,7 @@ template std::string to_bytes(const Txn&);
 template std::string to_bytes(const UniqueId&);
 
 std::uint64_t format_of_state_row(std::string_view bytes) {
-  if (bytes.starts_with(extended_row_mark)) bytes.remove_prefix(extended_row_mark.size());
+  bytes.remove_prefix(row_marks[format_of_row(bytes) - 1].size());
   return Reader(bytes).varint();
 }
 

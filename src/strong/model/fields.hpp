@@ -1,5 +1,6 @@
 // The members of every encoded type, in the order of their bytes. Rows and receipts are on disk, so
 // a new member goes into `added`, and may differ from its default from feature level 3 on only.
+// Those of stamped_format may do so from Feature::history on.
 #pragma once
 
 #include "strong/model/cursors.hpp"
@@ -7,6 +8,8 @@
 #include "strong/model/messages.hpp"
 
 namespace ouro::strong {
+
+constexpr unsigned stamped_format = 3;
 
 constexpr bool is_known(FailureCode code) {
   return (code >= FailureCode::invalid_argument && code <= FailureCode::storage) ||
@@ -22,6 +25,7 @@ constexpr bool is_known(Operation::Returns returns) {
   return returns <= Operation::Returns::updated_new;
 }
 constexpr bool is_known(RangeDetail detail) { return detail <= RangeDetail::existence; }
+constexpr bool is_known(ChangeCause cause) { return cause <= ChangeCause::table_deleted; }
 constexpr bool is_known(PageStep step) { return step <= PageStep::fetch; }
 constexpr bool is_known(LeaseCall::Action action) { return action <= LeaseCall::Action::revoke; }
 
@@ -35,6 +39,19 @@ bool flagged_enumerator(auto& io, Enum& value, bool present) {
   if (io.decoding) value = static_cast<Enum>(number & ~flag);
   io.require(is_known(value));
   return (number & flag) != 0;
+}
+
+/// Whether the members that depend on `stamp` follow it.
+bool stamp_field(auto& io, Stamp& stamp) {
+  io.added_in(stamped_format, stamp);
+  return stamp != 0;
+}
+
+/// A stamp as its distance below `clock`, modulo 2^64.
+void stamp_below(auto& io, Stamp clock, Stamp& stamp) {
+  Stamp distance = clock - stamp;
+  io(distance);
+  if (io.decoding) stamp = clock - distance;
 }
 
 // What clients send and receive.
@@ -104,11 +121,20 @@ void fields(auto& io, Cursor& v) {
 // Rows.
 
 void fields(auto& io, UniqueId& v) { io(v.shard, v.era, v.term, v.serial); }
+void fields(auto& io, LogPolicy& v) { io(v.history_seconds, v.history_mib, v.old_values); }
+void fields(auto& io, TrimPoints& v) { io(v.events, v.values, v.streams); }
+void fields(auto& io, LogState& v) {
+  if (!stamp_field(io, v.clock)) return;
+  stamp_below(io, v.clock, v.position_clock);
+  io(v.horizon, v.born, v.last_marker, v.reset_position, v.epoch, v.policy, v.trimmed,
+     v.event_bytes, v.image_bytes, v.stream_records, v.history_lost, v.stream_lost);
+}
 void fields(auto& io, StateRow& v) {
   io(v.version, v.revision, v.time, v.position, v.recovered_era, v.purging);
   TimeAnchor& anchor = v.anchor;
   io.added(anchor.downtime, anchor.wall_origin, anchor.boot, anchor.boot_origin, anchor.unsettled,
            v.watched, v.value_bytes);
+  io(v.log);
 }
 void fields(auto& io, KeyRow& v) {
   io(v.etag, v.modified, v.expires, v.lease, v.content_type, v.meta, v.value);
@@ -122,6 +148,7 @@ void fields(auto& io, ReadSet& v) {
 }
 void fields(auto& io, HoldRow& v) {
   io(v.attempt, v.revision, v.reads);
+  io.added_in(stamped_format, v.stamp);
   if (io.trailing(!v.reads.claims.empty())) io(v.reads.claims);
 }
 void fields(auto& io, KeyWrite& v) { io(v.key, v.row, v.ttl_ms, v.previous_expires); }
@@ -131,24 +158,52 @@ void fields(auto& io, Part& v) {
   io(shard, v.revision, v.writes, v.receipt_id, v.receipt);
   if (io.decoding) v.shard = shard & ~has_rows;
   if ((shard & has_rows) != 0) io(v.rows);
+  if (!stamp_field(io, v.stamp)) return;
+  io(v.home);
+  for (KeyWrite& write : v.writes) io(write.cause, write.existed);
 }
 void fields(auto& io, DecisionRow& v) { io(v.attempt, v.parts); }
 void fields(auto& io, LeaseRow& v) { io(v.ttl_seconds, v.expires, v.user, v.ended); }
 void fields(auto& io, PlaceRow& v) { io(v.lock, v.lease); }
-void fields(auto& io, EventValue& v) { io(v.content_type, v.bytes); }
+void fields(auto& io, EventValue& v) {
+  io(v.content_type, v.bytes);
+  io.added_in(stamped_format, v.meta);
+}
+void fields(auto& io, OldValue& v) { io(v.etag, v.expires, v.value); }
 void fields(auto& io, ValueRow& v) { io(v.time, v.values); }
 void fields(auto& io, KeyEvent& v) {
   io(v.key, v.etag);
   io.added(v.value);
+  io.added_in(stamped_format, v.cause, v.existed, v.leased, v.expires, v.old);
 }
-void fields(auto& io, EventRow& v) { io(v.time, v.events); }
-void fields(auto& io, LoggedTable& v) { io(v.name, v.ttl_index, v.deleting); }
+void fields(auto& io, EventImages& v) { io(v.new_size, v.old_size, v.old_expires, v.stream); }
+void fields(auto& io, EventRow& v) {
+  io(v.time, v.events);
+  if (!stamp_field(io, v.clock)) return;
+  for (Stamp* const stamp : {&v.previous_clock, &v.resolved, &v.stamp})
+    stamp_below(io, v.clock, *stamp);
+  io(v.home, v.images);
+  io.require(v.images.size() == v.events.size());
+}
+void fields(auto& io, LoggedStream& v) { io(v.id, v.old_images, v.new_images); }
+void fields(auto& io, StreamSpan& v) { io(v.depth, v.first, v.opened, v.end); }
+void fields(auto& io, StreamRow& v) {
+  io(v.stream, v.table, v.spans, v.trimmed);
+  io.require(!v.spans.empty());
+}
+void fields(auto& io, LoggedTable& v) {
+  io(v.name, v.ttl_index, v.deleting);
+  io.added_in(stamped_format, v.stream);
+}
 void fields(auto& io, TablesRow& v) { io(v.epoch, map_of(v.by_id, input_limited)); }
 
 // Messages.
 
 void fields(auto& io, KeyRange& v) { io(v.start, v.end); }
-void fields(auto& io, FeedPosition& v) { io(v.recovered_era, v.count); }
+void fields(auto& io, FeedPosition& v) {
+  io(v.recovered_era, v.count);
+  io.added_in(stamped_format, v.clock);
+}
 void fields(auto& io, TxnCall& v) {
   io(v.txn, v.wall);
   ByteSlice& slice = v.txn.slice;
@@ -198,6 +253,21 @@ void fields(auto& io, Reserved& v) { io(v.places); }
 void fields(auto& io, PollCall& v) {
   io(v.after, v.prefix, v.wait_ms);
   io.added(v.values);
+  io.added_in(stamped_format, v.old, v.resolve, v.since);
+}
+void fields(auto&, HistoryCall&) {}
+void fields(auto& io, ShardHistory& v) {
+  io(v.first, v.last, v.oldest, v.bytes, v.is_short, v.clock_lead);
+}
+void fields(auto& io, StreamPosition& v) { io(v.position, v.index); }
+void fields(auto& io, StreamCall& v) {
+  io(v.stream, v.depth, v.from, at_most(v.limit, stream_records_max), v.settled);
+}
+void fields(auto& io, StreamRecord& v) {
+  io(v.at, v.key, v.existed, v.deleted, v.old_value, v.new_value, v.stamp, v.cause);
+}
+void fields(auto& io, StreamPage& v) {
+  io(v.epoch, v.spans, v.oldest, v.latest, v.records, v.next);
 }
 void fields(auto& io, GrantCall& v) { io(v.ttl_seconds, v.caller); }
 void fields(auto& io, LeaseCall& v) { io(v.action, v.lease, v.caller); }
@@ -213,6 +283,7 @@ void fields(auto& io, KeyState& v) { io(v.row, v.size); }
 void fields(auto& io, ShardRead& v) {
   io(v.revision, v.time, v.keys, v.receipt);
   io.added(v.ranged);
+  io.added_in(stamped_format, v.stamp);
   if (io.trailing(v.indexed.has_value())) io(v.indexed);
 }
 void fields(auto& io, Verdict& v) { io(v.aborted); }
@@ -224,8 +295,14 @@ void fields(auto& io, Page& v) {
   if (io.trailing(v.index || v.outline)) io(v.index);
   if (io.trailing(v.outline.has_value())) io(v.outline);
 }
-void fields(auto& io, EventGroup& v) { io(v.count, v.events); }
-void fields(auto& io, Events& v) { io(v.groups, v.position); }
+void fields(auto& io, EventGroup& v) {
+  io(v.count, v.events);
+  io.added_in(stamped_format, v.stamp, v.home, v.clock, v.previous_clock);
+}
+void fields(auto& io, Events& v) {
+  io(v.groups, v.position);
+  io.added_in(stamped_format, v.resolved, v.unborn);
+}
 void fields(auto& io, TablesCall& v) { io(v.only); }
 void fields(auto& io, TableProgress& v) { io(v.ready, v.contents.keys, v.contents.bytes); }
 void fields(auto& io, TableSurvey& v) { io(v.epoch, v.measured, map_of(v.by_id, input_limited)); }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/node_id.hpp"
+#include "strong/stream_requests.hpp"
 #include "strong/table_survey.hpp"
 
 #include <cstdint>
@@ -18,10 +19,27 @@ namespace ouro::strong {
 /// See Target::tables.
 using TableIds = std::vector<std::uint64_t>;
 
+struct LoggedStream {
+  std::uint64_t id = 0;  ///< 0: the table has no stream.
+  bool old_images = false;
+  bool new_images = false;
+
+  bool operator==(const LoggedStream&) const = default;
+};
+
+/// The lineage of a stream in one shard. It outlives the records.
+struct StreamRow {
+  LoggedStream stream{};
+  std::string table{};
+  std::vector<StreamSpan> spans{};  ///< Not empty. Only the last may be open.
+  std::uint64_t trimmed = 0;        ///< The position of the last record that was dropped.
+};
+
 struct LoggedTable {
   std::string name{};
   std::uint64_t ttl_index = 0;  ///< 0: its items do not expire.
   bool deleting = false;        ///< It serves no requests, and may still have items.
+  LoggedStream stream{};
 
   bool operator==(const LoggedTable&) const = default;
 };

@@ -23,6 +23,8 @@ namespace ouro::strong {
 struct FeedPosition {
   Era recovered_era = 0;
   std::uint64_t count = 0;
+  /// The shard's clock at `count`, which tells it from that of an undone past. 0 is not checked.
+  Stamp clock = 0;
 };
 
 /// To the home of the transaction. Response: TxnResult or Additions.
@@ -113,7 +115,17 @@ struct PollCall {
   std::string prefix{};
   std::uint32_t wait_ms = 0;
   bool values = false;
+  // The rest needs Feature::history.
+  bool old = false;
+  /// Makes an idle leader tick once a second, and ends the wait once Events::resolved exceeds it.
+  std::optional<Stamp> resolve{};
+  /// Unless 0, in place of `after`: returns the last position whose clock is lower. Fails with
+  /// cursor_too_old unless all changes from this stamp on are retained.
+  Stamp since = 0;
 };
+
+/// Needs Feature::history. Response: ShardHistory.
+struct HistoryCall {};
 
 /// Response: Lease.
 struct GrantCall {
@@ -177,7 +189,8 @@ using ShardRequest =
     std::variant<TxnCall, PrepareCall, ResolveCall, InquireCall, HoldCall, ReleaseCall, CutCall,
                  PageCall, PollCall, GrantCall, LeaseCall, AcquireCall, AwaitCall, UnlockCall,
                  LocksCall, EndedCall, UnpinCall, IntakeCall, ClaimCall, IndexStateCall, TablesCall,
-                 Reserve, PauseCall, PinCall, ResumeCall, FindClaimsCall, InventoryCall>;
+                 Reserve, PauseCall, PinCall, ResumeCall, FindClaimsCall, InventoryCall,
+                 HistoryCall, StreamCall>;
 
 /// The tables that the shard must serve for a ShardRequest; null for a kind that names none. They
 /// are encoded before the request, and not with its other members.
@@ -211,6 +224,7 @@ struct ShardRead {
   /// The keys in its ranges, ascending. It ends with the key that exceeds a transaction's limit.
   std::vector<RangedKey> ranged{};
   std::optional<IndexRead> indexed{};  ///< If an index or a claim is concerned.
+  Stamp stamp = 0;                     ///< Of the prepare.
 };
 
 struct Verdict {
@@ -246,17 +260,24 @@ struct Page {
 struct EventGroup {
   std::uint64_t count = 0;  ///< Its position.
   std::vector<KeyEvent> events{};
+  Stamp stamp = 0;           ///< Of the transaction. Stamps do not ascend with the positions.
+  std::uint32_t home = 0;    ///< With `stamp`, it identifies the transaction.
+  Stamp clock = 0;           ///< FeedPosition::clock at `count`,
+  Stamp previous_clock = 0;  ///< and at the position before it.
 };
 
 struct Events {
   std::vector<EventGroup> groups{};  ///< Not empty after filtering by the prefix.
   FeedPosition position{};           ///< How far the shard's events were examined.
+  Stamp resolved = 0;                ///< All events after `position` have higher stamps.
+  /// For PollCall::since: the shard was split off later, so its parent's marker leads to it.
+  bool unborn = false;
 };
 
-using ShardResponse =
-    std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut, Page, Events,
-                 Lease, LockGrant, HeldLocks, EndedLeases, IntakeResult, Additions, Duplicates,
-                 IndexReports, TableSurvey, Reserved, FoundClaims, Inventory>;
+using ShardResponse = std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut,
+                                   Page, Events, Lease, LockGrant, HeldLocks, EndedLeases,
+                                   IntakeResult, Additions, Duplicates, IndexReports, TableSurvey,
+                                   Reserved, FoundClaims, Inventory, ShardHistory, StreamPage>;
 
 /// Whether the request must be routed again, because a shard has split.
 inline bool has_moved(const ShardResponse& response) {

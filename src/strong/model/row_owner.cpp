@@ -31,12 +31,16 @@ SplitRule split_rule_of(std::string_view row_key) {
     case RowKind::hold:
     case RowKind::image:
     case RowKind::lease:
+    case RowKind::new_value:
     case RowKind::note:
+    case RowKind::old_value:
     case RowKind::pin:
     case RowKind::place:
     case RowKind::queue:
     case RowKind::split:
     case RowKind::state:
+    case RowKind::stream:
+    case RowKind::stream_index:
     case RowKind::values:
       break;
   }

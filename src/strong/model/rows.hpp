@@ -26,6 +26,7 @@ using ShardTime = std::uint64_t;
 constexpr ShardTime no_expiry = std::numeric_limits<ShardTime>::max();
 
 constexpr ShardTime receipt_retention_ms = 3'600'000;
+/// Unless the bucket sets `history`.
 constexpr ShardTime event_retention_ms = 600'000;
 /// Beyond it, the oldest values of a shard's events are deleted before their time.
 constexpr std::uint64_t event_value_bytes_max = std::uint64_t{256} << 20;
@@ -34,27 +35,31 @@ using RowChanges = std::vector<RowChange>;
 
 /// The first byte of a row's key.
 enum class RowKind : char {
-  index_state = 'I',  ///< Index id: IndexStateRow.
-  attachment = 'a',   ///< Lease id, key: the key may name that lease. Empty.
-  image = 'b',        ///< Pin number, the key of a key row: its KeyRow at the pin. Empty: absent.
-  decision = 'd',     ///< Attempt: DecisionRow.
-  events = 'e',       ///< Position: EventRow.
-  split = 'g',        ///< SplitRow.
-  hold = 'h',         ///< Attempt: HoldRow.
-  index = 'i',        ///< Index id, position, token (index_rows.hpp).
-  key = 'k',          ///< Key: KeyRow.
-  lease = 'l',        ///< Lease id: LeaseRow.
-  state = 'm',        ///< StateRow.
-  note = 'n',         ///< Claim, ETag: that claim may be stale. Empty.
-  pin = 'p',          ///< Pin number: PinRow. With the suffix `s`: the bytes of its images.
-  place = 'q',        ///< Token: PlaceRow.
-  receipt = 'r',      ///< Receipt id: any receipt_tag(), then ReceiptRow.
-  tables = 't',       ///< TablesRow.
-  claim = 'u',        ///< Index id, hash of a unique value, token: the key that may have the value.
-  values = 'v',       ///< Position: ValueRow.
-  queue = 'w',        ///< Era, term, serial, piece: QueueRow.
-  expiry = 'x',       ///< Key time, the key of the key row or receipt that expires then. Empty.
-  retention = 'y',    ///< Serving time, the key of the receipt that expires then: its tag.
+  index_state = 'I',   ///< Index id: IndexStateRow.
+  stream = 'S',        ///< Stream id: StreamRow.
+  new_value = 'V',     ///< Position, index: the KeyRow that the event wrote.
+  attachment = 'a',    ///< Lease id, key: the key may name that lease. Empty.
+  image = 'b',         ///< Pin number, the key of a key row: its KeyRow at the pin. Empty: absent.
+  decision = 'd',      ///< Attempt: DecisionRow.
+  events = 'e',        ///< Position: EventRow.
+  split = 'g',         ///< SplitRow.
+  hold = 'h',          ///< Attempt: HoldRow.
+  index = 'i',         ///< Index id, position, token (index_rows.hpp).
+  key = 'k',           ///< Key: KeyRow.
+  lease = 'l',         ///< Lease id: LeaseRow.
+  state = 'm',         ///< StateRow.
+  note = 'n',          ///< Claim, ETag: that claim may be stale. Empty.
+  old_value = 'o',     ///< Position, index: the KeyRow that the event replaced.
+  pin = 'p',           ///< Pin number: PinRow. With the suffix `s`: the bytes of its images.
+  place = 'q',         ///< Token: PlaceRow.
+  receipt = 'r',       ///< Receipt id: any receipt_tag(), then ReceiptRow.
+  stream_index = 's',  ///< Stream id, position: that EventRow has records of the stream. Empty.
+  tables = 't',        ///< TablesRow.
+  claim = 'u',      ///< Index id, hash of a unique value, token: the key that may have the value.
+  values = 'v',     ///< Position: ValueRow. Written below Feature::history.
+  queue = 'w',      ///< Era, term, serial, piece: QueueRow.
+  expiry = 'x',     ///< Key time, the key of the key row or receipt that expires then. Empty.
+  retention = 'y',  ///< Serving time, the key of the receipt that expires then: its tag.
 };
 
 std::string row_key(RowKind kind, std::string_view rest = {});
@@ -99,6 +104,42 @@ struct TimeAnchor {
   bool unsettled = false;        ///< Key time may lack downtime that is not measured yet.
 };
 
+/// The bucket's properties that govern its change log. They are logged, so that a leader with older
+/// metadata does not undo them.
+struct LogPolicy {
+  std::uint64_t history_seconds = 0;
+  std::uint32_t history_mib = 0;
+  bool old_values = false;
+
+  bool operator==(const LogPolicy&) const = default;
+};
+
+/// The last position that each kind of reader has lost. A row stays while any kind can read it.
+struct TrimPoints {
+  std::uint64_t events = 0;
+  std::uint64_t values = 0;  ///< Watches with values. At least `events`.
+  std::uint64_t streams = 0;
+};
+
+/// The clock and the extent of a change log. It is stored only once the clock has ticked.
+struct LogState {
+  Stamp clock = 0;
+  Stamp position_clock = 0;  ///< EventRow::clock at StateRow::position.
+  Stamp horizon = 0;  ///< Every part with a later stamp has its events. 0: they are not logged.
+  Stamp born = 0;     ///< Of the marker that leads to this shard.
+  Stamp last_marker = 0;
+  std::uint64_t reset_position = 0;  ///< Where the clock was last set back.
+  Epoch epoch = 0;                   ///< From which `policy` is.
+  LogPolicy policy{};
+  TrimPoints trimmed{};
+  std::uint64_t event_bytes = 0;  ///< Of the stamped EventRows.
+  std::uint64_t image_bytes = 0;  ///< Of their new and old values.
+  std::uint64_t stream_records = 0;
+  /// The serving times of the last changes that `history` and streams have lost early.
+  std::optional<ShardTime> history_lost{};
+  std::optional<ShardTime> stream_lost{};
+};
+
 /// Part of every write.
 struct StateRow {
   std::uint64_t version = row_format_version;
@@ -110,6 +151,7 @@ struct StateRow {
   TimeAnchor anchor{};
   bool watched = false;           ///< Events are logged, whatever a leader's view says.
   std::uint64_t value_bytes = 0;  ///< Of all ValueRows.
+  LogState log{};
 };
 
 struct KeyRow {
@@ -175,6 +217,7 @@ struct HoldRow {
   UniqueId attempt{};
   Revision revision = 0;
   ReadSet reads{};
+  Stamp stamp = 0;
 };
 
 struct KeyWrite {
@@ -183,6 +226,9 @@ struct KeyWrite {
   std::uint64_t ttl_ms = 0;  ///< Unless 0, sets `row.expires` when the write is logged.
   /// Of the row that it replaces. The key is held since that was read, so the write needs no read.
   ShardTime previous_expires = 0;
+  // These are encoded only in a stamped Part.
+  ChangeCause cause = ChangeCause::write;
+  bool existed = true;
 };
 
 /// The effect of a transaction on one shard.
@@ -193,6 +239,8 @@ struct Part {
   std::string receipt_id{};  ///< Empty: it has no receipt.
   SharedBytes receipt{};     ///< The value of its row.
   RowChanges rows{};         ///< Of indexes, claims and notes.
+  Stamp stamp = 0;           ///< Of the transaction. 0: the shard dates the part when it logs it.
+  std::uint32_t home = 0;    ///< The shard that issued `stamp`.
 
   bool has_effect() const { return !writes.empty() || !receipt_id.empty() || !rows.empty(); }
 };
@@ -220,16 +268,36 @@ struct KeyEvent {
   std::string key{};
   Revision etag = 0;                  ///< 0: deleted.
   std::optional<EventValue> value{};  ///< In the response to a poll only.
+  // The rest is known only if the event has a stamp.
+  ChangeCause cause = ChangeCause::write;
+  bool existed = false;
+  bool leased = false;
+  WallTime expires = 0;           ///< 0: never.
+  std::optional<OldValue> old{};  ///< In the response to a poll only.
 
   /// A marker has no key. It says that the shard has split here; `etag` is the child.
   bool is_marker() const { return key.empty(); }
   bool concerns(std::string_view prefix) const { return is_marker() || key.starts_with(prefix); }
 };
 
+/// The further rows that were written for an event. A size of 0 means that there is no such row.
+struct EventImages {
+  std::uint64_t new_size = 0;
+  std::uint64_t old_size = 0;
+  WallTime old_expires = 0;
+  std::uint64_t stream = 0;  ///< Of which the event is a record, or 0.
+};
+
 /// The changes of one Part.
 struct EventRow {
   ShardTime time = 0;
   std::vector<KeyEvent> events{};
+  Stamp clock = 0;           ///< Of the shard, after this row. If it is 0, so is the rest.
+  Stamp previous_clock = 0;  ///< Of the row before it.
+  Stamp resolved = 0;        ///< All later rows have higher stamps.
+  Stamp stamp = 0;
+  std::uint32_t home = 0;
+  std::vector<EventImages> images{};  ///< One for each event.
 };
 
 /// The values of the EventRow at the same position, one for each event that is not a delete.

@@ -111,7 +111,7 @@ struct NodeConfig {
   std::function<std::string()> trust{};
   /// The most that background work moves, for each event loop: arcs from other nodes, hints,
   /// repairs. Clients' requests slow it down further. 0: as fast as they allow.
-  std::size_t transfer_bytes_per_second = std::size_t{32} << 20;
+  std::size_t transfer_bytes_per_second = std::size_t{128} << 20;
   /// How much log even the smallest shard keeps on disk for a replica that is down.
   std::uint64_t retained_log_bytes = std::uint64_t{64} << 20;
   /// The most that this node's bulk requests to one other region and their responses may carry,

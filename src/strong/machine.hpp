@@ -160,6 +160,10 @@ class Leadership {
   virtual void report_split(unsigned depth) = 0;
 };
 
+/// Only the latency of clients' transactions tells how busy a leader is. Other requests may wait by
+/// design, or are background work themselves.
+enum class RequestClass : std::uint8_t { read, write, other };
+
 /// The state machine of one term. It is created once all earlier terms are applied, and destroyed
 /// after stop(). The host calls it on the shard's loop, never from inside a Leadership method.
 class ShardMachine {
@@ -168,7 +172,7 @@ class ShardMachine {
 
   /// `respond` may be called at once or later, at most once. A request without a response by its
   /// deadline, or by the end of stop(), has an unknown outcome.
-  virtual void serve(SharedBytes request, Instant deadline, Respond respond) = 0;
+  virtual RequestClass serve(SharedBytes request, Instant deadline, Respond respond) = 0;
   /// All writes up to `ticket` are on a majority's disks.
   virtual void committed(Ticket ticket) = 0;
   /// All writes up to `ticket` are visible through Rows. Follows committed().

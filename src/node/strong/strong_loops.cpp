@@ -87,7 +87,7 @@ PeerHandler& StrongLoops::peer_handler(std::size_t loop) { return loops_.at(loop
 strong::Service& StrongLoops::service(std::size_t loop) { return *loops_.at(loop)->service; }
 strong::Admin& StrongLoops::admin(std::size_t loop) { return loops_.at(loop)->admin; }
 
-void StrongLoops::set_governor(std::size_t loop, kv::Governor& governor) {
+void StrongLoops::set_governor(std::size_t loop, kv::ForegroundGovernor& governor) {
   hosts_.at(loop)->set_governor(governor);
 }
 

@@ -22,7 +22,7 @@ class Metadata;
 }  // namespace ouro::cluster
 
 namespace ouro::kv {
-class Governor;
+class ForegroundGovernor;
 }
 
 namespace ouro::strong {
@@ -63,7 +63,7 @@ class StrongLoops {
   strong::Admin& admin(std::size_t loop);
 
   /// Call for each loop before attach(). The governor paces that loop's snapshot streams.
-  void set_governor(std::size_t loop, kv::Governor& governor);
+  void set_governor(std::size_t loop, kv::ForegroundGovernor& governor);
   /// Likewise. The histogram receives the time of each durable write of that loop's Raft logs.
   void set_sync_latency(std::size_t loop, Histogram& histogram);
   /// Likewise. See strong::LoopService.

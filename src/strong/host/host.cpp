@@ -4,6 +4,7 @@
 #include "base/feature.hpp"
 #include "engine/maintenance.hpp"
 #include "engine/reserve.hpp"
+#include "kv/flow/governor.hpp"
 #include "runtime/bulk_call.hpp"
 #include "runtime/on_lane.hpp"
 #include "runtime/post.hpp"
@@ -370,10 +371,17 @@ Task<ShardReply> Host::serve(ShardCall call, Instant deadline) {
   ++context_.counters.requests;
   const auto pending = std::make_shared<PendingCall>();
   pending->timer = loop().clock().make_timer();
-  term->machine().serve(std::move(call.request), deadline, CallResponder(pending));
+  const Instant began = context_.now();
+  const RequestClass kind =
+      term->machine().serve(std::move(call.request), deadline, CallResponder(pending));
   while (!pending->result && context_.now() < deadline)
     co_await pending->timer->wait_until(deadline);
   pending->timer.reset();
+  if (kind != RequestClass::other) {
+    const kv::Served what = kind == RequestClass::write ? kv::Served::write : kv::Served::read;
+    const Instant now = context_.now();
+    context_.governor->served(what, now - began, now);
+  }
   if (pending->result) co_return ShardReply{std::move(*pending->result)};
   co_return ShardReply{Error{ErrorCode::timeout, "the shard's leader did not finish in time"}};
 }

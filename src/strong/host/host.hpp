@@ -29,7 +29,7 @@ class Host {
   Loop& loop() const { return context_.parts.loop; }
   /// Call both before attach().
   void set_router(Router& router) { context_.router = &router; }
-  void set_governor(kv::Governor& governor) { context_.governor = &governor; }
+  void set_governor(kv::ForegroundGovernor& governor) { context_.governor = &governor; }
   void set_sync_latency(Histogram& histogram) { context_.sync_latency = &histogram; }
 
   void attach(HostStorage storage);

@@ -26,7 +26,7 @@ class Administration;
 }
 
 namespace ouro::kv {
-class Governor;
+class ForegroundGovernor;
 }
 
 namespace ouro::strong {
@@ -96,7 +96,8 @@ struct HostContext {
   HostParts parts;
   HostStorage storage;
   Router* router = nullptr;
-  kv::Governor* governor = nullptr;   ///< Paces snapshot streams, with the loop's transfers.
+  kv::ForegroundGovernor* governor =
+      nullptr;                        ///< Paces snapshot streams, with the loop's transfers.
   Histogram* sync_latency = nullptr;  ///< Of durable writes; may be null.
   std::function<void(ShardId)> request_turn;  ///< Advances that replica soon.
   Status writable;                            ///< As this node's databases say.

@@ -24,6 +24,7 @@
 #include "strong/model/index/claims.hpp"
 #include "strong/model/index/reservations.hpp"
 #include "strong/model/key_head.hpp"
+#include "strong/model/plan.hpp"
 #include "strong/model/row_owner.hpp"
 
 #include <functional>
@@ -69,6 +70,12 @@ bool is_routed(const ShardRequest& request) {
                     PinCall, ResumeCall, InventoryCall>(request);
 }
 
+RequestClass class_of(const ShardRequest& request) {
+  const auto* const call = std::get_if<TxnCall>(&request);
+  if (call == nullptr || call->txn.restores) return RequestClass::other;
+  return traits_of(call->txn).writes ? RequestClass::write : RequestClass::read;
+}
+
 KeyLayout layout_of(const Leadership& host) {
   const TermFacts& facts = host.facts();
   return {facts.bucket, host.properties().placement, facts.hash_seed, facts.shards,
@@ -95,23 +102,27 @@ class LeaderMachine final : public ShardMachine {
  public:
   explicit LeaderMachine(Leadership& host) : term_(host, layout_of(host)) { load(); }
 
-  void serve(SharedBytes bytes, Instant deadline, Respond respond) override {
+  RequestClass serve(SharedBytes bytes, Instant deadline, Respond respond) override {
     const bool full = term_.calls.full();
     const CallHandle call =
         term_.calls.open(std::move(respond), bytes.size(), term_.host.now(), deadline);
     Splits splits;
     std::optional<ShardRequest> request = decode_shard_request(bytes, splits);
-    if (!request)
-      return refuse(call, FailureCode::invalid_argument, "the shard cannot decode the request");
-    if (full && !is_urgent(*request))
-      return refuse(call, FailureCode::overloaded, "the shard has too many requests; retry later");
-    if (load_failure_) return term_.calls.respond(call, *load_failure_);
-    if (!loaded_ && !intake_.is_incoming()) {
+    if (!request) {
+      refuse(call, FailureCode::invalid_argument, "the shard cannot decode the request");
+    } else if (full && !is_urgent(*request)) {
+      refuse(call, FailureCode::overloaded, "the shard has too many requests; retry later");
+    } else if (load_failure_) {
+      term_.calls.respond(call, *load_failure_);
+    } else if (!loaded_ && !intake_.is_incoming()) {
       early_.emplace_back(call, std::move(*request), splits);
-      return;
+    } else {
+      const RequestClass kind = class_of(*request);
+      dispatch(call, std::move(*request), splits);
+      settle();
+      return kind;
     }
-    dispatch(call, std::move(*request), splits);
-    settle();
+    return RequestClass::other;
   }
 
   void committed(Ticket ticket) override {

@@ -20,6 +20,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration next_look = 200ms;
+constexpr Duration look_after_news = 10ms;
 constexpr Duration proposal_time = 5s;
 constexpr Duration word_time = 2s;
 /// A voter that looks dead or slow for less is waited for: restarts and short cuts are common.
@@ -81,10 +82,16 @@ Task<WorkerStep> Steward::step() {
   outcome_ = Status();
   co_await resign_if_sick();
   if (parts_.metadata.group().status().role == raft::Role::leader && parts_.metadata.state()) {
+    const Epoch seen = parts_.metadata.state()->epoch;
     co_await keep_members();
     co_await carry_on_change();
     co_await release_buckets();
-    if (outcome_ && parts_.metadata.state()->change) co_return change_status();
+    if (outcome_ && parts_.metadata.state()->change) {
+      WorkerStep status = change_status();
+      // A wake() during the step is lost, and receivers would idle until the next look.
+      if (parts_.metadata.state()->epoch != seen) status.pause = look_after_news;
+      co_return status;
+    }
   }
   if (outcome_) observed_.reset();
   co_return WorkerStep::of(outcome_, next_look);

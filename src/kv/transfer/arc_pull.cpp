@@ -24,6 +24,8 @@ using namespace std::chrono_literals;
 
 constexpr std::chrono::seconds response_timeout{20};
 constexpr Duration retry_pause = 200ms;
+/// A source often applies the start of an arc a moment after the receiver, and is busy until then.
+constexpr Duration first_retry_pause = retry_pause / 16;
 /// A pull fails once its source has been silent for so long, so that the caller can try another.
 constexpr Duration source_silence_max = 3s;
 /// The longest that a chunk waits for this node's storage to catch up.
@@ -131,12 +133,12 @@ ArcPull::ArcPull(const TransferReceiver::Parts& parts, TransferReceiver::State& 
       progressed_(heard_) {}
 
 Task<Result<Pulled>> ArcPull::run() {
-  while (true) {
+  for (Duration pause = first_retry_pause;; pause = std::min(2 * pause, retry_pause)) {
     Status ended = co_await run_session();
     if (ended && order_.with_archive && !pulled_.stream_needed) ended = co_await copy_archive();
     if (ended) break;
     if (!is_transient(ended.error().code)) co_return ended.error();
-    const Instant again = parts_.clock.now() + retry_pause;
+    const Instant again = parts_.clock.now() + pause;
     if (again >= order_.deadline || again - progressed_ >= order_.retry_time ||
         again - heard_ >= source_silence_max)
       co_return Error{ErrorCode::timeout,

@@ -85,6 +85,8 @@ engine_sources = files(
   'table/partition_cache.cpp',
   'table/partition_map.cpp',
   'db/range_purge.cpp',
+  'db/bulk_load.cpp',
+  'db/loaded_files.cpp',
   'db/sampling.cpp',
   'db/value_salvage.cpp',
   'compaction/value_picker.cpp',

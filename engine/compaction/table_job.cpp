@@ -23,9 +23,13 @@ Sequence Retention::oldest() const {
 }
 
 TableJob::TableJob(const TableStore& store, Plan plan, EntryIterator& source)
+    : TableJob(store, std::move(plan)) {
+  source_ = &source;
+}
+
+TableJob::TableJob(const TableStore& store, Plan plan)
     : store_(store),
       plan_(std::move(plan)),
-      source_(source),
       spec_(store.options.tables.at(plan_.table)),
       oldest_(plan_.retention.oldest()),
       output_begin_(plan_.begin) {
@@ -40,28 +44,33 @@ TableJob::~TableJob() {
 }
 
 Result<bool> TableJob::step(std::size_t input_bytes) {
-  check(!done_);
+  check(!done_ && source_ != nullptr);
   if (!std::exchange(started_, true)) {
     if (plan_.begin.empty())
-      source_.seek_to_first();
+      source_->seek_to_first();
     else
-      source_.seek(plan_.begin, sequence_max);
+      source_->seek(plan_.begin, sequence_max);
   }
   bool ended = false;
   const std::uint64_t relocated_before = relocated_;
   for (std::size_t taken = 0;
-       taken + (relocated_ - relocated_before) < input_bytes && source_.valid(); source_.next()) {
-    const Entry entry = source_.entry();
+       taken + (relocated_ - relocated_before) < input_bytes && source_->valid(); source_->next()) {
+    const Entry entry = source_->entry();
     ended = !plan_.end.empty() && entry.key >= plan_.end;
     if (ended) break;
     taken += entry.key.size() + entry.value.size() + sizeof(Entry);
     const Status status = take(entry);
     if (!status) return status.error();
   }
-  if (source_.valid() && !ended) return false;
-  Status status = source_.status();
-  if (status) status = close_output({});
+  if (source_->valid() && !ended) return false;
+  Status status = source_->status();
+  if (status) status = finish();
   if (!status) return status.error();
+  return true;
+}
+
+Status TableJob::finish() {
+  if (Status closed = close_output({}); !closed) return closed;
   std::uint64_t in_files = 0;
   for (const FileMeta& file : files_) in_files += file.entries;
   if (in_files + dropped_ != read_)
@@ -69,7 +78,7 @@ Result<bool> TableJob::step(std::size_t input_bytes) {
                                             std::to_string(in_files) + " entries instead of " +
                                             std::to_string(read_ - dropped_)};
   done_ = true;
-  return true;
+  return {};
 }
 
 Status TableJob::take(Entry entry) {

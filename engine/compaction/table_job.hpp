@@ -61,6 +61,8 @@ class TableJob {
 
   /// `source` must outlive the job.
   TableJob(const TableStore& store, Plan plan, EntryIterator& source);
+  /// For a caller that uses take() and finish() instead of step().
+  TableJob(const TableStore& store, Plan plan);
   /// Removes the files that were not taken.
   ~TableJob();
   TableJob(const TableJob&) = delete;
@@ -69,6 +71,9 @@ class TableJob {
   /// Takes about `input_bytes` of entries; true when all is done and synced (the directory is not).
   /// After an error only destruction is allowed.
   Result<bool> step(std::size_t input_bytes);
+  /// The parts of step(): each entry in order, and then the end.
+  Status take(Entry entry);
+  Status finish();
 
   std::uint64_t entries_read() const noexcept { return read_; }
   std::uint64_t bytes_written() const noexcept { return bytes_written_ + values_.bytes_written(); }
@@ -77,7 +82,6 @@ class TableJob {
   std::vector<FileMeta> take_files();
 
  private:
-  Status take(Entry entry);
   void begin_key(std::string_view key);
   bool keep(Entry& entry);
   bool keep_settled(Entry& entry, Sequence newer);
@@ -90,7 +94,7 @@ class TableJob {
 
   const TableStore& store_;
   Plan plan_;
-  EntryIterator& source_;
+  EntryIterator* source_ = nullptr;
   std::unique_ptr<TableBuilder> builder_;
   ValueWriter values_{store_};
   std::vector<FileMeta> files_;

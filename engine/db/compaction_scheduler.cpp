@@ -26,6 +26,11 @@ CompactionScheduler::Pause::~Pause() {
   scheduler_.wake_lanes();
 }
 
+Status CompactionScheduler::Pause::drain(TableId table) {
+  const bool is_elsewhere = scheduler_.running_ && scheduler_.running_->job->plan().table != table;
+  return is_elsewhere ? Status() : drain();
+}
+
 // A running compaction is finished, so that dropping one range after another cannot starve it. One
 // that fails is given up, because what it cannot read may be what the caller is about to drop.
 Status CompactionScheduler::Pause::drain() {

@@ -49,6 +49,8 @@ class CompactionScheduler {
     /// Returns when no compaction runs, and releases the lock meanwhile. An error means that the
     /// set of table files cannot change.
     Status drain();
+    /// The same, but a compaction of another table may go on.
+    Status drain(TableId table);
 
    private:
     friend class CompactionScheduler;

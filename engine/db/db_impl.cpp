@@ -164,6 +164,8 @@ DbImpl::~DbImpl() {
   config_.lifeline->close();
   // Files that are given up from here on are removed at once: no lane will do it any more.
   closing_.store(true);
+  for (const auto& load : loads_)
+    if (const auto files = load.lock()) files->abandon();
   committer_.close();
   compactions_.close();
   state_.clear();
@@ -513,16 +515,40 @@ Result<IngestReport> DbImpl::ingest(TableId table, const std::string& directory)
   const IngestReport totals = (*source)->totals();
   if (totals.files == 0) return totals;
 
-  // Until the edit is installed no file below level 0 may change, and no sequence may be forgotten.
+  // Unlike a BulkLoad, this allows writes to its range. They must stay in level 0 until the end.
   CompactionScheduler::Pause pause(compactions_);
   if (Status ended = pause.drain(); !ended) return ended.error();
-  if (Status unused = check_unused(config_.options, *state_.share(), id, **source); !unused)
-    return unused.error();
-  const auto edit = edit_for_ingest(store_, *state_.version(), id, **source);
-  if (!edit) return edit.error();
-  if (Status installed = versions_.install(*edit, nullptr); !installed) return installed.error();
-  compactions_.schedule();
+  if (Status unused = check_unused(*state_.share(), id, **source); !unused) return unused.error();
+  LoadedFiles files(store_, state_, space_, id);
+  if (Status loaded = load_export(**source, files); !loaded) return loaded.error();
+  if (Status installed = install_finished(files); !installed) return installed.error();
   return totals;
+}
+
+std::shared_ptr<LoadedFiles> DbImpl::begin_load(TableId table) {
+  check(table < config_.disk_ids.size());
+  auto files = std::make_shared<LoadedFiles>(store_, state_, space_, config_.disk_ids[table]);
+  const std::lock_guard lock(loads_mutex_);
+  std::erase_if(loads_, [](const auto& load) { return load.expired(); });
+  loads_.push_back(files);
+  return files;
+}
+
+Status DbImpl::install_load(LoadedFiles& files) {
+  if (Status finished = files.finish(); !finished || files.entries() == 0) return finished;
+  CompactionScheduler::Pause pause(compactions_);
+  if (Status ended = pause.drain(files.table()); !ended) return ended;
+  const Range range{files.smallest(), files.largest() + '\0'};
+  if (Status unused = check_unused(*state_.share(), files.table(), range); !unused) return unused;
+  return install_finished(files);
+}
+
+Status DbImpl::install_finished(LoadedFiles& files) {
+  const auto edit = edit_for_load(store_, *state_.version(), files);
+  if (!edit) return edit.error();
+  Status installed = versions_.install(*edit, nullptr);
+  compactions_.schedule();
+  return installed;
 }
 
 // Checkpoints and verification.

@@ -16,6 +16,7 @@
 #include "engine/db/disk_space.hpp"
 #include "engine/db/error_handler.hpp"
 #include "engine/db/flusher.hpp"
+#include "engine/db/loaded_files.hpp"
 #include "engine/db/quarantine.hpp"
 #include "engine/db/scan_waste.hpp"
 #include "engine/db/scrubber.hpp"
@@ -83,6 +84,9 @@ class DbImpl final : public Db, public Maintenance {
   Result<bool> purge_file(TableId table, std::span<const Range> ranges,
                           std::set<std::uint64_t>& clean_files);
   Result<Sequence> flush_present();
+  /// The parts of a BulkLoad. `table` must have been opened.
+  std::shared_ptr<LoadedFiles> begin_load(TableId table);
+  Status install_load(LoadedFiles& files);
 
   struct PinnedTable {
     std::shared_ptr<const ReadState> state;
@@ -127,8 +131,9 @@ class DbImpl final : public Db, public Maintenance {
   Status check_snapshot(const Snapshot* snapshot) const;
   Status admit(const Batch& batch, ReserveAccess access);
   Status flush_all();
-  /// Requires that compaction is paused.
+  // These two require that compaction is paused.
   Status install_drop(TableId id, const Range& range, Sequence last);
+  Status install_finished(LoadedFiles& files);
   Status fill_checkpoint(const std::string& directory);
   Status verify_logs(VerifyReport& report);
   Status verify_log(std::uint64_t number, std::uint64_t end, VerifyReport& report);
@@ -153,6 +158,9 @@ class DbImpl final : public Db, public Maintenance {
 
   std::mutex scrub_mutex_;  // under which there is reading, and no other lock
   Scrubber scrubber_;       // guarded by scrub_mutex_
+
+  std::mutex loads_mutex_;
+  std::vector<std::weak_ptr<LoadedFiles>> loads_;  // guarded by loads_mutex_; abandoned on closing
 
   ScanWaste scan_waste_;
   Counter scrubbed_bytes_, scrub_rounds_, scrub_damage_;

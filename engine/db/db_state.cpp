@@ -49,7 +49,7 @@ void DbState::update(UniqueFunction<void(ReadState&)> change) {
 void DbState::share_memory(const ReadState& next) {
   std::size_t taken = config_.options.memtable_bytes + pages_->bytes_max() + next.version->memory();
   for (const auto& generation : next.waiting) taken += generation->memtable->bytes();
-  taken += lent_memory_.load() + merge_memory_.load();
+  taken += lent_memory_.load() + merge_memory_.load() + load_memory_.load();
   const std::size_t budget = config_.options.memory_bytes;
   const std::size_t caches = std::max(budget / least_cache_share, budget - std::min(budget, taken));
   // Every request needs heads, so values get what the table files cannot use, but at least their
@@ -72,6 +72,11 @@ void DbState::lend_memory(std::size_t bytes) {
 
 void DbState::set_merge_memory(std::size_t bytes) {
   merge_memory_.store(bytes);
+  update([](ReadState&) {});
+}
+
+void DbState::take_load_memory(std::size_t bytes) {
+  load_memory_ += bytes;
   update([](ReadState&) {});
 }
 

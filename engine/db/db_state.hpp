@@ -38,6 +38,9 @@ class DbState {
   void lend_memory(std::size_t bytes);
   /// Takes the buffers of the running merge out of the caches' budget; 0 once it has ended.
   void set_merge_memory(std::size_t bytes);
+  /// The same for a bulk load. The caches get returned memory with the next update().
+  void take_load_memory(std::size_t bytes);
+  void return_load_memory(std::size_t bytes) { load_memory_ -= bytes; }
 
   // Figures of the last update(), which commits read without touching the state.
   std::size_t waiting_memtables(std::memory_order order = std::memory_order_relaxed) const {
@@ -69,6 +72,7 @@ class DbState {
   const std::shared_ptr<PagePool> pages_;  // memtables that readers hold outlive the database
   std::atomic<std::size_t> lent_memory_{0};
   std::atomic<std::size_t> merge_memory_{0};
+  std::atomic<std::size_t> load_memory_{0};
   std::atomic<std::uint64_t> next_file_number_{1};
   std::atomic<Sequence> visible_{0};  // written under the write lock
 

@@ -51,9 +51,13 @@ Error DiskSpace::full_error() const {
 
 // Free space is measured again once the admitted batches have used up what was last seen, so a
 // burst cannot overrun the reserve from the commit queue.
-Status DiskSpace::admit(const Batch& batch, ReserveAccess access) {
-  const auto size = static_cast<std::int64_t>(batch.size());
+void DiskSpace::charge(std::size_t bytes) {
+  const auto size = static_cast<std::int64_t>(bytes);
   if (headroom_.fetch_sub(size, std::memory_order_relaxed) <= size) measure();
+}
+
+Status DiskSpace::admit(const Batch& batch, ReserveAccess access) {
+  charge(batch.size());
   if (!full() || may_use_reserve(batch, access)) return {};
   Error error = full_error();
   error.message += "; nothing was written, and writes resume when space is freed";

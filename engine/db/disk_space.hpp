@@ -8,6 +8,7 @@
 #include "engine/db/db_state.hpp"
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 
 namespace ouro::engine {
@@ -24,6 +25,8 @@ class DiskSpace {
 
   /// Asks the file system. After an error the last measurement stays in effect.
   void measure();
+  /// Counts `bytes` as written, and measures again if they may have filled the disk.
+  void charge(std::size_t bytes);
   /// Charges `batch` to the free space. Error no_space if it must not be written.
   Status admit(const Batch& batch, ReserveAccess access);
 

@@ -1,5 +1,6 @@
 #include "engine/db/range_edits.hpp"
 
+#include "base/check.hpp"
 #include "base/coding.hpp"
 #include "base/hash.hpp"
 #include "engine/compaction/flush.hpp"
@@ -114,54 +115,66 @@ Result<VersionEdit> edit_for_purge(const TableStore& store, const Version& versi
 }
 
 // Not even a removal may be there: it would hide what is older, and what is taken in is.
-Status check_unused(const Options& options, const ReadState& state, TableId id,
-                    const OpenedExport& source) {
+Status check_unused(const ReadState& state, TableId id, const Range& range) {
+  const auto entries = merge(sources_of(state, id, range, past_cache));
+  entries->seek(range.start, sequence_max);
+  if (!entries->valid()) return entries->status();
+  const std::string_view key = entries->entry().key;
+  if (!contains(range, key)) return {};
+  return Error{ErrorCode::exists, "the table holds " + readable(key) + " already"};
+}
+
+Status check_unused(const ReadState& state, TableId id, const OpenedExport& source) {
   const std::string& smallest = source.tables().front()->meta().smallest;
   const std::string& largest = source.tables().back()->meta().largest;
   // One key longer than the last: the range's end is exclusive.
-  const auto entries = merge(sources_of(state, id, {smallest, largest + '\0'}, past_cache));
-  entries->seek(smallest, sequence_max);
-  if (!entries->valid()) return entries->status();
-  const std::string_view key = entries->entry().key;
-  if (key > largest) return {};
-  return Error{ErrorCode::exists,
-               source.directory() + ": its keys range from " + readable(smallest) + " to " +
-                   readable(largest) + ", where the table \"" + options.tables[id].name +
-                   "\" holds " + readable(key) + " already; drop that range first"};
+  Status unused = check_unused(state, id, Range{smallest, largest + '\0'});
+  if (unused || unused.error().code != ErrorCode::exists) return unused;
+  return Error{ErrorCode::exists, source.directory() + ": its keys range from " +
+                                      readable(smallest) + " to " + readable(largest) + ", where " +
+                                      unused.error().message + "; drop that range first"};
 }
 
-// Writes the export's entries as files of this database's deepest level. A file there whose keys
-// lie on both sides of them is rewritten together with them, for files of a level must not
-// overlap; as nothing lies in the export's range there is at most one.
-Result<VersionEdit> edit_for_ingest(const TableStore& store, const Version& version, TableId id,
-                                    const OpenedExport& source) {
+Status load_export(const OpenedExport& source, LoadedFiles& files) {
+  LevelIterator entries(source.tables(), past_cache);
+  for (entries.seek_to_first(); entries.valid(); entries.next()) {
+    const Entry entry = entries.entry();
+    if (entry.kind != EntryKind::put) break;
+    if (Status added = files.add(entry.key, entry.value); !added) return added;
+  }
+  if (!entries.status()) return entries.status();
+  // A read error must never pass for the end of a file.
+  if (files.entries() != source.totals().entries)
+    return Error{ErrorCode::corruption,
+                 source.directory() + ": " + std::to_string(files.entries()) +
+                     " entries were read instead of " + std::to_string(source.totals().entries) +
+                     "; export again"};
+  return files.finish();
+}
+
+// Files of a level must not overlap, so one with keys on both sides of the load is cut in two.
+// As nothing lies in the load's range, there is at most one.
+Result<VersionEdit> edit_for_load(const TableStore& store, const Version& version,
+                                  LoadedFiles& files) {
   constexpr unsigned level = level_count - 1;
-  std::uint64_t expected = source.totals().entries;
   VersionEdit edit;
-  TableJob::Plan plan = plan_for(id, level, store.options.table_file_bytes);
-  std::vector<std::unique_ptr<EntryIterator>> sources;
-  sources.push_back(std::make_unique<LevelIterator>(source.tables(), past_cache));
-  for (const TableFile& file : version.level(id, level).files) {
-    if (!overlaps(file->meta(), source.tables().front()->meta().smallest,
-                  source.tables().back()->meta().largest))
-      continue;
-    expected += file->meta().entries;
-    edit.removed.push_back(file->meta().number);
-    sources.push_back(file->iterator(past_cache));
+  for (const TableFile& file : version.level(files.table(), level).files) {
+    if (!overlaps(file->meta(), files.smallest(), files.largest())) continue;
+    check(edit.removed.empty());
+    TableJob::Plan plan = plan_for(files.table(), level, 0);
+    plan.cuts = {files.smallest()};
     auto replaced = replaced_with(store, *file);
     if (!replaced) return replaced.error();
     plan.replaced = std::move(*replaced);
+    const auto entries = file->iterator(past_cache);
+    TableJob job(store, std::move(plan), *entries);
+    if (Status done = run(job); !done) return done.error();
+    if (job.entries_read() != file->meta().entries)
+      return Error{ErrorCode::corruption,
+                   file->path() + ": entries are missing; verify the database"};
+    edit = {job.take_files(), {file->meta().number}};
   }
-  const auto entries = merge(std::move(sources));
-  TableJob job(store, std::move(plan), *entries);
-  if (Status done = run(job); !done) return done.error();
-  // A read error must never pass for the end of a file.
-  if (job.entries_read() != expected)
-    return Error{ErrorCode::corruption, source.directory() + ": " +
-                                            std::to_string(job.entries_read()) +
-                                            " entries were read instead of " +
-                                            std::to_string(expected) + "; verify the database"};
-  edit.added = job.take_files();
+  for (FileMeta& loaded : files.take_files()) edit.added.push_back(std::move(loaded));
   return edit;
 }
 

@@ -1,4 +1,4 @@
-// The table files that drop a range of keys or ingest an export.
+// The table files that drop a range of keys or add those of a bulk load.
 //
 // The functions that return an edit write its new files, but do not install it. No compaction may
 // run from the moment their version is taken until the edit is installed.
@@ -6,6 +6,7 @@
 
 #include "base/result.hpp"
 #include "engine/db.hpp"
+#include "engine/db/loaded_files.hpp"
 #include "engine/db/range_export.hpp"
 #include "engine/table/table_store.hpp"
 #include "engine/version/read_state.hpp"
@@ -39,12 +40,15 @@ struct FilePurge {
 Result<VersionEdit> edit_for_purge(const TableStore& store, const Version& version,
                                    const FilePurge& purge);
 
-/// Error exists if the table holds an entry between the first and the last key of `source`.
-Status check_unused(const Options& options, const ReadState& state, TableId id,
-                    const OpenedExport& source);
-/// Requires that check_unused() has passed.
-Result<VersionEdit> edit_for_ingest(const TableStore& store, const Version& version, TableId id,
-                                    const OpenedExport& source);
+/// Error exists if the table holds an entry in `range`.
+Status check_unused(const ReadState& state, TableId id, const Range& range);
+/// The same between the first and the last key of `source`.
+Status check_unused(const ReadState& state, TableId id, const OpenedExport& source);
+/// Adds all entries of `source` to `files`, and finishes them.
+Status load_export(const OpenedExport& source, LoadedFiles& files);
+/// Requires that `files` are finished, and that no file below level 0 has a key in their range.
+Result<VersionEdit> edit_for_load(const TableStore& store, const Version& version,
+                                  LoadedFiles& files);
 
 /// An identity for an export, so that its files are never mistaken for those of the database.
 DbIdentity export_identity(const DbIdentity& database, const std::string& directory,

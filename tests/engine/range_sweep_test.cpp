@@ -1,5 +1,6 @@
 // A crash or a failure at every single operation of dropping a range and of taking one in: it is
 // wholly there or wholly gone, and nothing else is touched.
+#include "engine/bulk_load.hpp"
 #include "tests/engine/range_fixture.hpp"
 #include "tests/engine/torture.hpp"
 
@@ -69,6 +70,15 @@ Story ingest_story() {
             const auto taken = db.ingest(0, "export");
             if (!taken) return taken.error();
             return {};
+          }};
+}
+
+Story load_story() {
+  return {"load", make_target, ingest_story().expected, [](Db& db) -> Status {
+            BulkLoad load(db, 0);
+            for (const auto& [key, value] : brought())
+              if (!load.add(key, value)) break;  // install() must fail too
+            return load.install();
           }};
 }
 
@@ -181,6 +191,17 @@ TEST_CASE("a failure during an ingest leaves all of it or nothing", "[ranges][fa
   const auto format = each_db_format();
   sweep_faults(ingest_story(), ErrorCode::io);
   sweep_faults(ingest_story(), ErrorCode::no_space);
+}
+
+TEST_CASE("a crash during a bulk load leaves all of it or nothing", "[ranges][crash]") {
+  const auto format = each_db_format();
+  sweep_crashes(load_story());
+}
+
+TEST_CASE("a failure during a bulk load leaves all of it or nothing", "[ranges][fault]") {
+  const auto format = each_db_format();
+  sweep_faults(load_story(), ErrorCode::io);
+  sweep_faults(load_story(), ErrorCode::no_space);
 }
 
 TEST_CASE("an export that crashes or fails anywhere is whole or refused", "[ranges][crash]") {

@@ -19,6 +19,7 @@ strong_units = {
     'host/row_counter.cpp',
     'host/shard_sizes.cpp',
     'host/shard_wire.cpp',
+    'host/slot_loader.cpp',
     'host/snapshot_receiver.cpp',
     'host/snapshot_sender.cpp',
     'host/value_repair.cpp',

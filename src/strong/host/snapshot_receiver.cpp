@@ -2,9 +2,12 @@
 
 #include "base/check.hpp"
 #include "kv/flow/governor.hpp"
+#include "runtime/on_lane.hpp"
 #include "runtime/reply.hpp"
 #include "strong/host/replica.hpp"
+#include "strong/host/slot_loader.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -15,6 +18,8 @@ constexpr Duration stream_silence_max = std::chrono::seconds(30);
 constexpr Duration apply_pause_max = std::chrono::seconds(10);
 constexpr Duration engine_busy_pause = std::chrono::milliseconds(20);
 constexpr unsigned engine_busy_attempts = 250;
+/// A smaller snapshot is not worth files of its own, unless chunks are smaller too.
+constexpr std::size_t loaded_bytes_min = std::size_t{256} << 10;
 
 }  // namespace
 
@@ -23,22 +28,12 @@ Task<Status> SnapshotReceiver::receive(NodeId from, StreamChunk chunk) {
   if (Status open = replica_.accepts_stream(chunk.group, chunk.term); !open) co_return open;
   if (writing_) co_return Error{ErrorCode::busy, "the replica is writing another chunk"};
   if (replacement_) co_return Error{ErrorCode::busy, "the replica is installing a snapshot"};
-  if (chunk.sequence == 0) {
-    abandon();
-    stream_ = Stream{chunk.stream, 0, ++last_slot_, from, host.now(), host.now()};
-    check(stream_->slot > replica_.visible().slot);
-  }
+  if (chunk.sequence == 0) open(from, chunk);
   if (!stream_ || stream_->id != chunk.stream || stream_->next != chunk.sequence)
     co_return Error{ErrorCode::stale_epoch, "the stream was abandoned"};
-  engine::Batch batch;
-  Status done = stage_rows(batch, slot_prefix(replica_.id(), stream_->slot), chunk.rows);
-  if (batch.empty()) stream_->paced = false;
-  if (done && !batch.empty()) {
-    writing_ = true;
-    if (stream_->paced) co_await host.governor->admit(chunk.rows.size());
-    if (!replica_.is_stopped()) done = co_await write(std::move(batch));
-    writing_ = false;
-  }
+  writing_ = true;
+  const Status done = co_await store(chunk);
+  writing_ = false;
   if (!done || replica_.is_stopped()) {
     abandon();
     co_return done ? Status(Error{ErrorCode::closed, "the replica has stopped"}) : done;
@@ -56,6 +51,40 @@ Task<Status> SnapshotReceiver::receive(NodeId from, StreamChunk chunk) {
   }
   install(from, chunk);
   co_return Status();
+}
+
+void SnapshotReceiver::open(NodeId from, const StreamChunk& first) {
+  const HostContext& host = replica_.host();
+  abandon();
+  stream_ = Stream{first.stream, 0, ++last_slot_, from, host.now(), host.now()};
+  check(stream_->slot > replica_.visible().slot);
+  if (!std::exchange(load_failed_, false) &&
+      first.rows.size() >= std::min(loaded_bytes_min, host.parts.log_bytes / 8))
+    stream_->loader = std::make_shared<SlotLoader>(host.db(), replica_.id(), stream_->slot);
+}
+
+Task<Status> SnapshotReceiver::store(const StreamChunk& chunk) {
+  HostContext& host = replica_.host();
+  const SharedBytes no_rows(empty_rows_command());
+  if (chunk.rows.view() == no_rows.view()) stream_->paced = false;
+  if (stream_->paced) co_await host.governor->admit(chunk.rows.size());
+  if (stream_->loader && !replica_.is_stopped()) {
+    const Nursery::Ticket ticket = host.nursery.ticket();  // keeps the database open
+    // On the lane that drops slots, so that no drop overtakes an install.
+    auto work = [loader = stream_->loader, rows = chunk.end ? no_rows : chunk.rows] {
+      return loader->take(rows.view());
+    };
+    auto loading = on_lane<bool>(*host.storage.upkeep_lane, std::move(work));
+    const Result<bool> loaded = co_await std::move(loading);
+    load_failed_ = !loaded;
+    if (!loaded) co_return loaded.error();
+    if (*loaded) co_return Status();
+    stream_->loader.reset();
+  }
+  engine::Batch batch;
+  const Status staged = stage_rows(batch, slot_prefix(replica_.id(), stream_->slot), chunk.rows);
+  if (!staged || batch.empty() || replica_.is_stopped()) co_return staged;
+  co_return co_await write(std::move(batch));
 }
 
 // Not synced: the batch that switches the slot is, and it comes later in the engine's log.
@@ -80,6 +109,7 @@ Task<Status> SnapshotReceiver::write(engine::Batch batch) {
 }
 
 void SnapshotReceiver::install(NodeId from, StreamChunk& chunk) {
+  check(!stream_->loader);  // all rows are in the database
   AppliedState& state = *chunk.end;
   state.slot = stream_->slot;
   const SharedBytes descriptor(encode_applied_state(state));
@@ -134,7 +164,12 @@ void SnapshotReceiver::switched(RowSlot slot) {
 }
 
 void SnapshotReceiver::abandon() {
-  if (stream_ && !replica_.is_stopped()) drop(slot_range(replica_.id(), stream_->slot));
+  if (stream_ && !replica_.is_stopped()) {
+    // Destroying the loader removes files, which may block.
+    if (stream_->loader)
+      replica_.host().storage.upkeep_lane->post([loader = std::move(stream_->loader)] {});
+    drop(slot_range(replica_.id(), stream_->slot));
+  }
   stream_.reset();
 }
 

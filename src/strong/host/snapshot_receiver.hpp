@@ -6,11 +6,13 @@
 #include "strong/report.hpp"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 namespace ouro::strong {
 
 class Replica;
+class SlotLoader;
 
 /// For use on the host's loop. Owned by its replica, which the caller of receive() keeps alive.
 class SnapshotReceiver {
@@ -45,8 +47,11 @@ class SnapshotReceiver {
     raft::Index commit = 0;  // of this replica, at the latest chunk
     bool paced = true;       // until the snapshot's rows end
     Instant pause_until = Instant::min();
+    std::shared_ptr<SlotLoader> loader{};  // null: chunks are committed
   };
 
+  void open(NodeId from, const StreamChunk& first);
+  Task<Status> store(const StreamChunk& chunk);
   Task<Status> write(engine::Batch batch);
   void install(NodeId from, StreamChunk& chunk);
   void abandon();
@@ -57,6 +62,7 @@ class SnapshotReceiver {
   std::optional<Stream> stream_;
   std::optional<SlotReplacement> replacement_;
   bool writing_ = false;
+  bool load_failed_ = false;  // the next stream is committed, which reads no existing file
 };
 
 }  // namespace ouro::strong

@@ -69,15 +69,20 @@ TEST_CASE_METHOD(Loading, "a bulk load refuses keys that do not ascend", "[range
 
 TEST_CASE("a bulk load stops at the disk reserve", "[ranges]") {
   sim::FileSystem files;
-  files.set_capacity(200'000);
-  RangeDb target(files);
-  BulkLoad load(*target.db, 0);
+  files.set_capacity(3 << 20);
+  Options options = small_options();
+  options.memtable_bytes = 1 << 20;  // half of the reserve
+  options.memory_bytes = 8 << 20;
+  TestDb db(files, options);
+  REQUIRE(db.open());
+  BulkLoad load(*db, 0);
   SeededRandom random(3);
   Status added;
   for (std::uint64_t i = 0; added; ++i)
     added = load.add(key_of(10'000 + i), random_text(random, 200));
   CHECK(code_of(added) == ErrorCode::no_space);
-  CHECK(reserve_of(*target.db).in_use);
+  CHECK(reserve_of(*db).in_use);
+  CHECK(*files.free_space("db") > 1 << 20);
 }
 
 TEST_CASE_METHOD(Loading, "closing the database removes an unfinished bulk load", "[ranges]") {

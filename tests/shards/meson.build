@@ -13,6 +13,7 @@ suites += {'shards': [
     'doubling_test.cpp',
     'moves_test.cpp',
     'operations_test.cpp',
+    'slot_loader_test.cpp',
     'waiters_test.cpp',
     'watches_test.cpp',
   ), [sim_cluster, strong, json]]}

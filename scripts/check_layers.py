@@ -82,8 +82,8 @@ FOLDERS = {
         "maintenance": KV_CORE + ("hints", "repair"),
         "rebuild": KV_CORE + ("transfer", "hints", "repair", "maintenance"),
         "scan": KV_CORE + ("hints", "archive"),
-        "feed": KV_CORE + ("scan",),
         "backup": KV_CORE + ("hints", "scan"),
+        "feed": KV_CORE + ("scan", "backup"),
         "": KV_CORE + ("transfer", "hints", "coordinator", "repair", "scan", "feed", "backup"),
     },
     "engine": {

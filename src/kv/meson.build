@@ -18,6 +18,7 @@ kv_units = {
     'model/dot_set.cpp',
     'model/dot_set_coding.cpp',
     'model/failure.cpp',
+    'model/log_summary.cpp',
     'model/merge.cpp',
     'model/object.cpp',
     'model/passed.cpp',
@@ -117,6 +118,7 @@ kv_units = {
     'storage/archive_gaps.cpp',
     'storage/request_archive.cpp',
     'storage/sweep_mark.cpp',
+    'storage/summary_rows.cpp',
     'storage/transfer_scan.cpp',
     # Apart from their folder, where a file-local name clashes.
     'model/context.cpp',
@@ -173,6 +175,7 @@ kv_units = {
     'repair/door.cpp',
     'repair/dot_log.cpp',
     'repair/dot_log_trimmer.cpp',
+    'repair/trim_step.cpp',
     'repair/examiner.cpp',
     'repair/forensics.cpp',
     'maintenance/former_keys.cpp',
@@ -243,6 +246,7 @@ kv_units = {
   'kv_feed': files(
     'feed/agreement.cpp',
     'feed/arc_activity.cpp',
+    'feed/arc_survey.cpp',
     'feed/bucket_follower.cpp',
     'feed/change_log.cpp',
     'feed/client_feed.cpp',

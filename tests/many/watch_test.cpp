@@ -203,6 +203,7 @@ void make_watched(SimCluster& cluster) {
   cluster::SetBucket set;
   set.name = bucket;
   set.properties.watch = true;
+  set.properties.history_seconds = 600;
   REQUIRE(cluster.carry_out(NodeId(1), set, 10s).has_value());
   cluster.scheduler().run_for(1s);
 }
@@ -218,6 +219,9 @@ TEST_CASE("a watch tells every acknowledged write, whatever happens meanwhile") 
     SimClusterOptions options;
     options.nodes = 3 + static_cast<unsigned>(shape.below(3));
     options.loops = 1 + shape.below(2);
+    // The other bucket's rows are then trimmed during the faults, also those that a node lacks.
+    if (seed % 3 != 0) options.repair.log_interval = 1s;
+    if (seed % 3 == 1) options.repair.log_bytes = 200;
     SimCluster cluster(seed, options);
     make_watched(cluster);
     Watching watching(cluster, shape.next(), seed % 2 == 0);

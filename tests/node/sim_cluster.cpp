@@ -385,6 +385,10 @@ Task<std::optional<kv::HintReport>> SimCluster::hints(NodeId at) {
   return ask(at, node(at).hints(0).report(), 5s);
 }
 
+Task<std::optional<kv::RepairStatus>> SimCluster::repair_status(NodeId at) {
+  return ask(at, node(at).repair().status(false), 5s);
+}
+
 Task<std::optional<Status>> SimCluster::pause_hints(NodeId at, std::optional<NodeId> target,
                                                     bool paused) {
   return ask(at, node(at).hints(0).pause(target, paused, deadline(at, 5s)), 5s);
@@ -417,6 +421,8 @@ Task<std::optional<SimCluster::Heard>> SimCluster::watch(NodeId at, kv::Watch re
     do {
       kv::Changes changes = co_await (*feed)->next(end);
       heard.resync = heard.resync || changes.resync;
+      heard.listed = heard.listed || changes.listed;
+      heard.resolved = std::max(heard.resolved, changes.resolved);
       std::ranges::move(changes.events, std::back_inserter(heard.events));
       heard.ended = !changes.ended.empty();
       if (heard.ended) co_return heard;

@@ -152,6 +152,7 @@ class SimCluster final : public sim::Victims {
   Task<std::optional<kv::Outcome<kv::Members>>> list_members(NodeId at, kv::MemberList request,
                                                              Duration time);
   Task<std::optional<kv::HintReport>> hints(NodeId at);
+  Task<std::optional<kv::RepairStatus>> repair_status(NodeId at);
   Task<std::optional<Status>> pause_hints(NodeId at, std::optional<NodeId> target, bool paused);
   Task<std::optional<Status>> sync_hints(NodeId at, NodeId target, Duration time,
                                          kv::SyncMode mode = kv::SyncMode::all);
@@ -168,6 +169,8 @@ class SimCluster final : public sim::Victims {
     std::string cursor;
     bool resync = false;  ///< Or the request's cursor is too old.
     bool ended = false;   ///< The bucket was dropped, or is no longer watched.
+    bool listed = false;
+    WallTime resolved = 0;
   };
   /// Nothing, too, if the node could not begin. `long_poll`: return with the first changes.
   Task<std::optional<Heard>> watch(NodeId at, kv::Watch request, Duration time,

@@ -73,30 +73,6 @@ Status append_requests(const MergedKey& key, RangeWalk::Output& output, std::str
   return {};
 }
 
-/// Appends the key as a GET would show it. False if it is deleted or expired.
-Result<bool> append_shown(const MergedKey& key, const cluster::BucketProperties& bucket,
-                          const cluster::View& view, WallTime now, std::string& records) {
-  const Result<DataKey> name = parse_data_key(key.data_key);
-  if (!name) return name.error();
-  const Result<std::vector<Sibling>> entries = decode_merged_entries(key);
-  if (!entries) return entries.error();
-  const std::vector<Sibling>& live = *entries;
-  if (bucket.type == cluster::BucketType::document && view.supports(Feature::field_expiry))
-    return append_document(name->key, live, now, records);
-  if (bucket.type != cluster::BucketType::value) {
-    const std::optional<FoundValue> value = rendered(live, now);
-    if (!value) return false;
-    const RecordValue saved{value->content_type, value->meta, value->expires, value->value.view()};
-    append_record(records, {name->key, {saved}});
-    return true;
-  }
-  BackupRecord record{name->key, {}};
-  for (const Sibling* const value : shown(live, bucket.conflicts, now))
-    record.values.push_back({value->content_type, value->meta, value->expires, value->value});
-  if (!record.values.empty()) append_record(records, record);
-  return !record.values.empty();
-}
-
 Status append_key(const MergedKey& key, const BucketSelection& selection,
                   RangeWalk::Output& output) {
   const BucketSelection::Bucket* const bucket = selection.find(key.data_key);
@@ -165,6 +141,29 @@ std::vector<MergedKey> merge_families(RangeWindow& window, ring::Arc arc,
 }
 
 }  // namespace
+
+Result<bool> append_shown(const MergedKey& key, const cluster::BucketProperties& bucket,
+                          const cluster::View& view, WallTime now, std::string& records) {
+  const Result<DataKey> name = parse_data_key(key.data_key);
+  if (!name) return name.error();
+  const Result<std::vector<Sibling>> entries = decode_merged_entries(key);
+  if (!entries) return entries.error();
+  const std::vector<Sibling>& live = *entries;
+  if (bucket.type == cluster::BucketType::document && view.supports(Feature::field_expiry))
+    return append_document(name->key, live, now, records);
+  if (bucket.type != cluster::BucketType::value) {
+    const std::optional<FoundValue> value = rendered(live, now);
+    if (!value) return false;
+    const RecordValue saved{value->content_type, value->meta, value->expires, value->value.view()};
+    append_record(records, {name->key, {saved}});
+    return true;
+  }
+  BackupRecord record{name->key, {}};
+  for (const Sibling* const value : shown(live, bucket.conflicts, now))
+    record.values.push_back({value->content_type, value->meta, value->expires, value->value});
+  if (!record.values.empty()) append_record(records, record);
+  return !record.values.empty();
+}
 
 ScanQuorums backup_quorums(const cluster::View& view, const cluster::BucketProperties& bucket,
                            std::span<const NodeId> replicas) {

@@ -3,6 +3,7 @@
 #include "kv/model/closed_boots.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/dot_log_reader.hpp"
+#include "kv/storage/summary_rows.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
 
@@ -48,6 +49,7 @@ class NewsReader {
       const bool is_closed = clock->contains({interval.actor, counter_max});
       if (const Status status = look_up(interval, is_closed, news); !status) return status.error();
     }
+    if (const Status added = add_unrelated(missing, news); !added) return added.error();
     for (auto& [key, dots] : keys_) news.keys.push_back({key, std::move(dots)});
     if (!news.more && !closed_rest_.empty()) add_closed_rest(told, closed, news);
     return news;
@@ -68,17 +70,19 @@ class NewsReader {
     return Error{ErrorCode::busy, "the dot log of the bucket is being copied: try again"};
   }
 
-  /// Dots without a row are in `seen` and nowhere else: the log was trimmed, or never had them.
+  /// Dots without a row are added to `seen` only: the log was trimmed, or never had them.
   Status look_up(const Interval& interval, bool is_closed, ArcNews& news) {
     Interval rest = interval;  // behind the last row
     const Status read = log_.read(interval, [&](const Dot& dot, std::string_view data_key) {
       news.more = left_ == 0;
       if (news.more) return false;
       --left_;
+      with_rows_.add(dot);
       (is_ours(data_key) ? keys_[std::string(data_key)] : news.others).add(dot);
       // What lies between two rows has none.
       if (is_closed) {
         news.seen.add(dot);
+        closed_passed_.add(Interval{dot.actor, 1, dot.counter});
       } else {
         news.seen.add(Interval{interval.actor, rest.first, dot.counter});
         rest.first = dot.counter + 1;
@@ -88,6 +92,23 @@ class NewsReader {
     if (news.more || rest.first > rest.last) return read;
     (is_closed ? closed_rest_ : news.seen).add(rest);
     return read;
+  }
+
+  /// Adds the dots without a row that, by the log's summary, were writes to other buckets.
+  Status add_unrelated(const DotSet& missing, ArcNews& news) const {
+    DotSet rowless = closed_passed_.intersection(missing);
+    rowless.add(closed_rest_);
+    rowless.add(news.seen);
+    rowless.subtract(with_rows_);
+    if (rowless.empty()) return {};
+    const Result<StoredSummary> stored = read_summary(*at_.db, at_.arc, at_.snapshot.get());
+    if (!stored) return stored.error();
+    const std::vector<BucketTag> own{bucket_tag(order_.bucket)};
+    const DotSet unrelated =
+        rowless.intersection(stored->summary.unrelated_to(order_.tags.empty() ? own : order_.tags));
+    news.seen.add(unrelated);
+    news.others.add(unrelated);
+    return {};
   }
 
   void add_closed_rest(const DotSet& told, const cluster::ClosedBoots* closed,
@@ -116,7 +137,9 @@ class NewsReader {
   std::size_t& left_;
   DotLogReader log_;
   std::map<std::string, DotSet> keys_;
-  DotSet closed_rest_;  // the unreported dots of closed boots
+  DotSet with_rows_;
+  DotSet closed_passed_;  // of closed boots, the dots up to the last row that was read
+  DotSet closed_rest_;    // the unreported dots of closed boots
 };
 
 /// Rows that are still with an arc that was cut in two (kv/storage/halving.hpp) would pass for

@@ -26,6 +26,13 @@ constexpr std::size_t composites_at_once = 128;  // each may have a thousand ent
 // How long a replica may be away that could name what the others have trimmed.
 constexpr Duration lost_time = 10s;
 
+WallTime expiry_of_entries(const std::vector<PageValue>& live, cluster::BucketType type,
+                           WallTime now) {
+  if (!etag_needs_records(type)) return last_expiry(live);
+  const Result<std::optional<FoundValue>> counter = rendered_records(live, now);
+  return counter && *counter ? (*counter)->expires : 0;
+}
+
 }  // namespace
 
 SharedClock united(const SharedClock& one, const SharedClock& other) {
@@ -57,7 +64,7 @@ bool ChangeReader::refresh_view() {
   view_ = std::move(view);
   // The arcs may have other replicas now.
   for (const auto& [id, arc] : arcs_)
-    if (arc.told) due_.insert(id);
+    if (arc.is_followed()) due_.insert(id);
   timer_.wake();
   return true;
 }
@@ -74,6 +81,7 @@ void ChangeReader::resume_listing(const PartialListing& listing) {
   Arc& arc = arcs_.at(listing.arc);
   arc.position = listing.position;
   arc.listed_since = listing.since;
+  if (arc.is_followed()) due_.insert(listing.arc);
 }
 
 void ChangeReader::widen(std::string_view prefix) {
@@ -101,9 +109,9 @@ void ChangeReader::describe(FeedCursor& cursor) const {
 void ChangeReader::collect() {
   if (!due_.empty()) return;
   behind_ = false;
-  // An arc that is not listed yet has no clock to compare with: its whole log would seem new.
+  // An arc whose listing has not begun has no clock to compare with: its whole log would seem new.
   for (const ring::Arc arc : listener_.take())
-    if (arcs_.contains(arc) && !unlisted_.contains(arc)) due_.insert(arc);
+    if (arcs_.contains(arc) && arcs_.at(arc).is_followed()) due_.insert(arc);
   std::erase_if(later_, [this, now = context_.now()](const auto& entry) {
     if (entry.second > now) return false;
     due_.insert(entry.first);
@@ -145,7 +153,7 @@ Task<std::size_t> ChangeReader::read_some() {
   std::vector<ring::Arc> asked;
   while (!due_.empty() && asked.size() < feed_arcs_at_once) {
     asked.push_back(due_.extract(due_.begin()).value());
-    order.arcs.push_back({asked.back(), *arcs_.at(asked.back()).told});
+    order.arcs.push_back({asked.back(), arcs_.at(asked.back()).known()});
   }
   const std::size_t prefix_size = prefix_.size();
   const std::shared_ptr<const cluster::View> view = view_;
@@ -211,7 +219,9 @@ std::optional<ChangeReader::Round> ChangeReader::round_of(ring::Arc arc,
   Round round{arc, agree(answers, quorum.votes)};
   round.all_answered = answers.size() == quorum.replicas.size();
   round.more = std::ranges::any_of(answers, &ArcNews::more);
+  const Arc& state = arcs_.at(arc);
   for (std::string& data_key : std::exchange(round.agreed.keys, {})) {
+    if (!state.told && data_key >= state.position) break;  // a later page shows these
     const Result<DataKey> name = parse_data_key(data_key);
     if (name && sink_.wants(name->key)) round.wanted.try_emplace(std::move(data_key));
   }
@@ -265,7 +275,7 @@ Task<std::optional<std::vector<KeyChange>>> ChangeReader::look_up(Round& round, 
         // The round may have ended among the dots of one write. This event covers the others too.
         DotSet live;
         for (const PageValue& entry : key.live) live.add(entry.dot);
-        dots.add(live.intersection(looked->common).difference(*arcs_.at(round.arc).told));
+        dots.add(live.intersection(looked->common).difference(arcs_.at(round.arc).known()));
         round.agreed.told.add(dots);
       }
       changes.push_back(change_of(std::move(key), looked->seen));
@@ -276,8 +286,8 @@ Task<std::optional<std::vector<KeyChange>>> ChangeReader::look_up(Round& round, 
 }
 
 void ChangeReader::finish(Round round, std::vector<KeyChange> changes) {
-  note_success(round.arc);
   Arc& arc = arcs_.at(round.arc);
+  if (arc.told) note_success(round.arc);  // otherwise its pages may still be failing
   ArcReport report{round.arc, std::move(changes)};
   report.closed_boots = round.agreed.ended;
   if (settle_lost(arc, round))
@@ -287,10 +297,13 @@ void ChangeReader::finish(Round round, std::vector<KeyChange> changes) {
   if (round.more) later_[round.arc] = context_.now();
   behind_ = behind_ || round.more;
   if (round.agreed.told.empty() && report.lost.empty() && !report.closed_boots) return;
-  DotSet told = *arc.told;
+  DotSet told = arc.known();
   told.add(round.agreed.told);
   told.add(report.lost);
-  report.told = arc.told = std::make_shared<const DotSet>(std::move(told));
+  if (arc.told)
+    report.told = arc.told = std::make_shared<const DotSet>(std::move(told));
+  else
+    arc.listed_since = std::move(told);
   sink_.report(std::move(report));
 }
 
@@ -360,8 +373,8 @@ void ChangeReader::take_page(MergedArc page, const KeyFilter& filter) {
     report.told = arc.told = report.listed_since;
     arc.listed_since = {};
     unlisted_.erase(page.arc);
-    due_.insert(page.arc);
   }
+  if (arc.is_followed()) due_.insert(page.arc);
   sink_.report(std::move(report));
 }
 
@@ -370,7 +383,7 @@ void ChangeReader::note_failure(ring::Arc id) {
   const Instant now = context_.now();
   if (!arc.failing_since) arc.failing_since = now;
   if (now - *arc.failing_since >= feed_silence_max) failed_.insert(id);
-  if (arc.told) later_[id] = now + feed_retry_pause;
+  if (arc.is_followed()) later_[id] = now + feed_retry_pause;
 }
 
 void ChangeReader::note_success(ring::Arc arc) {
@@ -393,6 +406,7 @@ KeyChange ChangeReader::change_of(MergedKey key, const DotSet& seen) const {
     event.exists = etag.has_value();
     event.siblings = event.exists ? 1 : 0;
     if (etag) event.etag = *std::move(etag);
+    if (event.exists) event.expires = expiry_of_entries(key.live, type, wall);
     return change;
   }
   DotSet context = seen;
@@ -400,11 +414,13 @@ KeyChange ChangeReader::change_of(MergedKey key, const DotSet& seen) const {
   context.add(live);
   event.context =
       encode_context(hash64(key.data_key), client_context(context, live), view_->founding_mark());
+  const WallTime expires = last_expiry(key.live);
   const std::optional<ListItem> item = list_item(std::move(key), properties().conflicts, wall);
   event.exists = item.has_value();
   if (!item) return change;
   event.siblings = item->listed.siblings;
   event.etag = item->listed.newest.etag;
+  event.expires = event.siblings == 1 ? item->listed.newest.expires : expires;
   return change;
 }
 

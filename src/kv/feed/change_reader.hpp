@@ -8,6 +8,7 @@
 #include "kv/feed/watcher.hpp"
 #include "kv/scan/merge_pages.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -41,6 +42,16 @@ constexpr std::size_t feed_arcs_at_once = 64;
 /// ask_for_news() within the loop's limit on reads. A failure shows as arcs with too few answers.
 Task<NewsByArc> ask_replicas(FeedContext& context, std::shared_ptr<const cluster::View> view,
                              ChangesOrder order);
+
+/// When the last of `values` expires; 0 if one never does.
+WallTime last_expiry(const auto& values) {
+  WallTime last = 0;
+  for (const auto& value : values) {
+    if (value.expires == 0) return 0;
+    last = std::max<WallTime>(last, value.expires);
+  }
+  return last;
+}
 
 struct KeyChange {
   ChangeEvent event;
@@ -133,11 +144,16 @@ class ChangeReader {
   struct Arc {
     SharedClock told;      ///< Null: the keys are listed first,
     std::string position;  ///< from this one on.
-    DotSet listed_since;   ///< What all pages so far had seen.
+    DotSet listed_since;   ///< The writes whose effects on earlier keys were reported.
     /// Writes that no replica names have been missing since then.
     std::optional<Instant> lost_since;
     std::optional<Instant> failing_since;
     bool reading = false;
+
+    /// The changes of the keys that were listed so far are read too, or the dot log would have to
+    /// outlast the listing.
+    bool is_followed() const { return told || !position.empty(); }
+    const DotSet& known() const { return told ? *told : listed_since; }
   };
   /// What the replicas said of one arc.
   struct Round {

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <numeric>
 #include <utility>
 
@@ -21,6 +22,16 @@ constexpr Duration catch_up_wait = std::chrono::seconds(1);
 constexpr std::size_t value_reads_at_once = 32;  // of one watch
 // A batch of values is returned after this time, even if it has room for more.
 constexpr Duration value_batch_time = std::chrono::milliseconds(500);
+// The follower wakes a watch only for its own keys, but any write can complete a round.
+constexpr Duration round_check_interval = std::chrono::milliseconds(100);
+
+ChangeEvent event_with_record(std::string key, const Found& found) {
+  ChangeEvent event;
+  event.key = std::move(key);
+  event.exists = !found.values.empty();
+  if (event.exists) event.record = found.values.front().value.view();
+  return event;
+}
 
 ChangeEvent event_with_values(std::string key, Found found) {
   ChangeEvent event;
@@ -29,17 +40,21 @@ ChangeEvent event_with_values(std::string key, Found found) {
   event.siblings = static_cast<unsigned>(found.values.size());
   if (event.exists) event.etag = found.values.front().etag;
   event.context = std::move(found.context);
+  event.expires = last_expiry(found.values);
   event.values = std::move(found.values);
   return event;
 }
 
 /// In a set bucket the prefix applies to the names of the sets, and members have no values.
 Watch watch_of_stored_keys(const Watch& request, cluster::BucketType type) {
-  Watch stored{request.bucket, request.prefix, {}, {}, request.brief, request.values};
+  Watch stored{
+      request.bucket, request.prefix, {}, {}, request.brief, request.values || request.records};
+  stored.marks = request.marks;
+  stored.records = request.records;
   if (type != cluster::BucketType::set) return stored;
   stored.prefix.clear();
   append_escaped(stored.prefix, request.prefix);
-  stored.values = false;
+  stored.values = request.records;
   return stored;
 }
 
@@ -164,12 +179,15 @@ void ClientFeed::start_after(const FeedCursor& from, const ArcClocks* present) {
     std::optional<DotSet> known = from.told(arc, view.ring().arc_count());
     if (known && present != nullptr) known = known->intersection(*(*present)[arc]);
     SharedClock told = known ? std::make_shared<const DotSet>(*std::move(known)) : nullptr;
+    copying_ = copying_ || !told;
     if (!told || request_.brief || !subscription_->join(arc, told))
       own_reader().add(arc, std::move(told));
   }
-  // If the arcs have been split since, both halves start over.
-  if (own_ && from.listing && from.arc_count == view.ring().arc_count())
-    own_->resume_listing(*from.listing);
+  std::optional<PartialListing> listing = from.listing_in(view.ring().arc_count());
+  if (!own_ || !listing) return;
+  if (present != nullptr && listing->arc < present->size() && (*present)[listing->arc])
+    listing->since = listing->since.intersection(*(*present)[listing->arc]);
+  own_->resume_listing(*listing);
 }
 
 // What the follower has read by now also happened before the watch began.
@@ -189,6 +207,68 @@ ChangeReader& ClientFeed::own_reader() {
   return *own_;
 }
 
+Task<Outcome<SurveyedArcs>> ClientFeed::survey(std::vector<ring::Arc> arcs, Instant deadline) {
+  BucketFollower& follower = subscription_->follower();
+  const unsigned family = follower.view()->bucket(request_.bucket).family();
+  while (follower.refresh()) {
+    std::optional<SurveyedArcs> surveyed =
+        co_await survey_arcs(context_, follower.view(), family, arcs);
+    if (surveyed) co_return *std::move(surveyed);
+    if (context_.now() + feed_retry_pause >= deadline) break;
+    co_await sleep_until(context_.clock(), context_.now() + feed_retry_pause);
+  }
+  co_return cannot_follow(*follower.view());
+}
+
+// A majority had each write of the cursor, so one replica of any majority still has it.
+Task<Outcome<bool>> ClientFeed::is_undone(const FeedCursor& from, Instant deadline) {
+  const BucketFollower& follower = subscription_->follower();
+  const std::shared_ptr<const cluster::View> view = follower.view();
+  // The writes of another region may not have arrived yet.
+  if (from.region != region_in(*view)) co_return false;
+  const std::uint32_t arc_count = view->ring().arc_count();
+  const std::optional<PartialListing> listing = from.listing_in(arc_count);
+  std::vector<ring::Arc> arcs;
+  std::map<ring::Arc, DotSet> unconfirmed;
+  for (const ring::Arc arc : arcs_in(*view)) {
+    std::optional<DotSet> known = from.told(arc, arc_count);
+    if (listing && listing->arc == arc) known = listing->since;
+    if (!known || follower.told(arc)->covers(*known)) continue;
+    arcs.push_back(arc);
+    unconfirmed[arc] = *std::move(known);
+  }
+  if (arcs.empty()) co_return false;
+  const Outcome<SurveyedArcs> surveyed = co_await survey(std::move(arcs), deadline);
+  if (!surveyed) co_return surveyed.error();
+  for (const auto& [arc, dots] : unconfirmed)
+    if (!surveyed->at(arc).anywhere.covers(dots)) co_return true;
+  co_return false;
+}
+
+Task<std::optional<Failure>> ClientFeed::begin_round(Instant deadline) {
+  const std::shared_ptr<const cluster::View> view = subscription_->follower().view();
+  Round round{context_.clock().wall()};
+  Outcome<SurveyedArcs> surveyed = co_await survey(arcs_in(*view), deadline);
+  if (!surveyed) co_return surveyed.error();
+  round.goal.arc_count = view->ring().arc_count();
+  for (auto& [arc, clocks] : *surveyed) round.goal.arcs[arc] = std::move(clocks.possibly_agreed);
+  round_ = std::move(round);
+  co_return std::nullopt;
+}
+
+// A mark goes out with the events that complete it: a feed that resumes behind them cannot tell.
+void ClientFeed::add_marks() {
+  if (copying_ && !(own_ && own_->is_listing()) && !backlog_.has_listed_keys()) {
+    copying_ = false;
+    pending_.listed = request_.marks;
+  }
+  if (pending_.resync) round_.reset();
+  if (round_ && position().covers(round_->goal)) {
+    pending_.resolved = round_->began;
+    round_.reset();
+  }
+}
+
 Task<bool> ClientFeed::is_too_old(Instant deadline) {
   while (own_ && own_->has_due() && !pending_.resync && pending_keys() < pending_events_max &&
          context_.now() < deadline)
@@ -202,8 +282,9 @@ Task<Changes> ClientFeed::next(Instant deadline) {
   else
     co_await collect(deadline);
   if (!backlog_.empty()) co_await deliver_values();
+  add_marks();
   stopped_ = false;
-  if (type_ == cluster::BucketType::set) name_members(pending_.events);
+  if (type_ == cluster::BucketType::set && !request_.records) name_members(pending_.events);
   context_.with.statistics.feed_events.add(pending_.events.size());
   co_return std::exchange(pending_, Changes());
 }
@@ -213,6 +294,7 @@ Task<void> ClientFeed::collect(Instant deadline) {
   // must advance all the same, so the first step is always taken.
   for (bool first = true;; first = false) {
     update();
+    add_marks();
     if (is_interrupted() || context_.now() >= deadline) break;
     const bool retired = !subscription_->follower().refresh();
     const bool reads = own_ && (own_->is_listing() || own_->has_due());
@@ -221,10 +303,13 @@ Task<void> ClientFeed::collect(Instant deadline) {
       std::optional<FeedCursor> from = position();
       pending_.failure = co_await begin(std::move(from), context_.now() + feed_silence_max);
     } else if (reads) {
-      co_await read_own(own_->is_listing(), deadline);
+      const bool lists = own_->is_listing() && (page_is_next_ || !own_->has_due());
+      co_await read_own(lists, deadline);
+      page_is_next_ = !own_->has_due();
     } else {
       if (!own_ || own_->next_retry() == Instant::max()) late_ = false;
-      const Instant until = own_ ? std::min(deadline, own_->next_retry()) : deadline;
+      Instant until = own_ ? std::min(deadline, own_->next_retry()) : deadline;
+      if (round_) until = std::min(until, context_.now() + round_check_interval);
       co_await timer_->wait_until(until);
     }
   }
@@ -260,7 +345,9 @@ Task<void> ClientFeed::deliver_values() {
       // A value may have grown since its change was found.
       if (!found || (!events.empty() && value_bytes_of(*found) > room)) co_return;
       room -= std::min(room, value_bytes_of(*found));
-      events.push_back(event_with_values(backlog_.peek(1, 0).front().key, *std::move(found)));
+      const std::string& key = backlog_.peek(1, 0).front().key;
+      events.push_back(request_.records ? event_with_record(key, *found)
+                                        : event_with_values(key, *std::move(found)));
       backlog_.pop();
     }
   }
@@ -272,9 +359,15 @@ Task<std::vector<Outcome<Found>>> ClientFeed::read_values(std::size_t count, std
   std::vector<Outcome<Found>> results(entries.size());
   std::vector<Task<void>> reads;
   reads.reserve(entries.size());
-  for (std::size_t i = 0; i < entries.size(); ++i)
-    reads.push_back(store_found(
-        context_.values.read({request_.bucket, entries[i].key}, entries[i].bytes), results[i]));
+  ValueReader& reader = context_.values;
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    const KeyName name{request_.bucket, entries[i].key};
+    if (request_.records)
+      reads.push_back(
+          store_found(reader.read_record(context_.pages, name, entries[i].bytes), results[i]));
+    else
+      reads.push_back(store_found(reader.read(name, entries[i].bytes), results[i]));
+  }
   co_await when_all(context_.clock(), std::move(reads));
   co_return results;
 }

@@ -1,6 +1,7 @@
 // What one client of a watched bucket is told.
 #pragma once
 
+#include "kv/feed/arc_survey.hpp"
 #include "kv/feed/change_reader.hpp"
 #include "kv/feed/cursor_issuer.hpp"
 #include "kv/feed/feed_cursor.hpp"
@@ -34,6 +35,12 @@ class ClientFeed final : public Feed, private ChangeSink {
   /// Continues after `from`, or from now without one. After an empty cursor all keys come first.
   /// Fails, and changes nothing, if a majority of each arc is not reached before `deadline`.
   Task<std::optional<Failure>> begin(std::optional<FeedCursor> from, Instant deadline);
+  /// After begin(): whether `from` has writes that the replicas do not, as after a restore of their
+  /// volumes. Fails like begin().
+  Task<Outcome<bool>> is_undone(const FeedCursor& from, Instant deadline);
+  /// After begin(): starts a round. Changes::resolved reports the present time once every write
+  /// that a majority has now was delivered. Fails like begin().
+  Task<std::optional<Failure>> begin_round(Instant deadline);
   /// After begin(): whether changes since the cursor were trimmed.
   Task<bool> is_too_old(Instant deadline);
 
@@ -42,6 +49,11 @@ class ClientFeed final : public Feed, private ChangeSink {
   void wake() override;
 
  private:
+  struct Round {
+    WallTime began = 0;
+    FeedCursor goal{};
+  };
+
   bool wants(std::string_view) const override { return true; }
   void report(ArcReport report) override;
 
@@ -54,11 +66,15 @@ class ClientFeed final : public Feed, private ChangeSink {
   void start_after(const FeedCursor& from, const ArcClocks* present);
   void start_at(const ArcClocks& present);
   ChangeReader& own_reader();
+  Task<Outcome<SurveyedArcs>> survey(std::vector<ring::Arc> arcs, Instant deadline);
+  void add_marks();
   Task<void> collect(Instant deadline);
   void update();
   void check_health();
   std::size_t pending_keys() const { return pending_.events.size() + backlog_.size(); }
-  bool has_pending() const { return pending_keys() > 0 || pending_.resync; }
+  bool has_pending() const {
+    return pending_keys() > 0 || pending_.resync || pending_.listed || pending_.resolved != 0;
+  }
   bool is_interrupted() const { return !pending_.ended.empty() || pending_.failure || stopped_; }
   Task<void> deliver_values();
   Task<std::vector<Outcome<Found>>> read_values(std::size_t count, std::size_t bytes);
@@ -80,6 +96,9 @@ class ClientFeed final : public Feed, private ChangeSink {
   ValueBacklog backlog_;                      // the position excludes them
   bool late_ = false;                         // the log may have been trimmed since the cursor
   bool stopped_ = false;
+  bool copying_ = false;      // the first copy has not been delivered completely
+  bool page_is_next_ = true;  // pages alternate with passes over the changes
+  std::optional<Round> round_;
 };
 
 }  // namespace ouro::kv

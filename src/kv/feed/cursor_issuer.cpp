@@ -17,6 +17,7 @@ namespace {
 constexpr auto base_reuse_seconds =
     static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::seconds>(log_kept).count());
 /// The last such token must outlive the change log, which is kept for up to twice `log_kept`.
+/// A bucket's `history` is added.
 constexpr std::uint64_t base_ttl_seconds = 4 * base_reuse_seconds;
 
 /// What a node's 16 KiB request line has left for the cursor and the percent-encoded prefix.
@@ -74,7 +75,7 @@ Task<Outcome<std::string>> CursorIssuer::issue(FeedCursor position, Instant dead
   put.w = majority_of_each;
   put.deadline = deadline;
   put.terms.sloppy = false;  // so that every majority read finds it
-  put.ttl_seconds = base_ttl_seconds;
+  put.ttl_seconds = base_ttl_seconds + with_.metadata.view()->bucket(bucket_).history_seconds;
   const Outcome<Written> written = co_await coordinator_.put(std::move(put));
   if (!written && fits_request_line(whole)) co_return whole;
   if (!written) co_return base_failure(written.error(), "store");

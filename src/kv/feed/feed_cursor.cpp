@@ -141,7 +141,29 @@ std::string cursor_head(char version, const FeedCursor& cursor, std::uint32_t na
 std::optional<DotSet> FeedCursor::told(ring::Arc arc, std::uint32_t count) const {
   const std::uint32_t halves = arc_count == 0 ? 0 : count / arc_count;
   const auto at = halves == 0 ? arcs.end() : arcs.find(arc / halves);
-  return at == arcs.end() ? std::nullopt : at->second;
+  if (at == arcs.end()) return std::nullopt;
+  if (!at->second && listing && listing->arc == at->first && arc < listing_in(count)->arc)
+    return listing->since;
+  return at->second;
+}
+
+std::optional<PartialListing> FeedCursor::listing_in(std::uint32_t count) const {
+  if (!listing || arc_count == 0 || count < arc_count) return std::nullopt;
+  const std::uint32_t parts = count / arc_count;
+  std::string token = listing->position;
+  token.resize(sizeof(ring::Token));
+  const ring::Arc first = listing->arc * parts;
+  PartialListing moved = *listing;
+  moved.arc = std::min<ring::Arc>(std::max(ring::arc_of(Reader(token).big64(), count), first),
+                                  first + parts - 1);
+  return moved;
+}
+
+bool FeedCursor::covers(const FeedCursor& other) const {
+  return std::ranges::all_of(arcs, [&](const auto& entry) {
+    const std::optional<DotSet> wanted = other.told(entry.first, arc_count);
+    return !wanted || (entry.second && entry.second->covers(*wanted));
+  });
 }
 
 FeedCursor relative_to(const FeedCursor& cursor, const FeedCursor& base, CursorBase reference) {

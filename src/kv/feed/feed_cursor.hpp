@@ -53,6 +53,10 @@ struct FeedCursor {
   /// What of an arc of a ring with `count` arcs is known: both halves of an arc have its clock.
   /// Nothing if it has to be listed first.
   std::optional<DotSet> told(ring::Arc arc, std::uint32_t count) const;
+  /// `listing` in a ring with `count` arcs: it continues in the part that has its position.
+  std::optional<PartialListing> listing_in(std::uint32_t count) const;
+  /// Whether this cursor has every write of `other`, whose ring has no more arcs.
+  bool covers(const FeedCursor& other) const;
 };
 
 /// `cursor` without what it shares with `base`, a cursor of the same ring that `reference` names.

@@ -64,6 +64,12 @@ void ValueBacklog::rewind(FeedCursor& cursor) const {
   }
   for (const auto& [arc, dots] : undelivered)
     if (std::optional<DotSet>& told = cursor.arcs.at(arc)) told->subtract(dots);
+  if (cursor.listing) cursor.listing->since.subtract(undelivered[cursor.listing->arc]);
+}
+
+bool ValueBacklog::has_listed_keys() const {
+  return std::ranges::any_of(std::span(entries_).subspan(next_),
+                             [](const Entry& entry) { return entry.listed_since != nullptr; });
 }
 
 }  // namespace ouro::kv

@@ -40,6 +40,8 @@ class ValueBacklog {
 
   bool empty() const { return size() == 0; }
   std::size_t size() const { return entries_.size() - next_; }
+  /// Whether a key that a listing found is still to be delivered.
+  bool has_listed_keys() const;
   /// The next keys, up to `count` and `bytes`, but at least one. Sealed.
   std::span<const Entry> peek(std::size_t count, std::uint64_t bytes) const;
   /// The first key was delivered. The last pop() unseals the backlog.

@@ -1,8 +1,10 @@
 #include "kv/feed/value_reader.hpp"
 
+#include "kv/backup/range_walk.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/targets.hpp"
+#include "kv/scan/arc_reader.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -40,6 +42,32 @@ Task<Outcome<Found>> ValueReader::read(KeyName name, std::size_t bytes) {
   std::optional<Outcome<Found>> found = co_await waiter->next(clock.now() + 2 * value_read_timeout);
   if (!found) co_return too_many_value_reads();
   co_return *std::move(found);
+}
+
+Task<Outcome<Found>> ValueReader::read_record(PageSource& pages, KeyName name, std::size_t bytes) {
+  Clock& clock = with_.loop.clock();
+  const std::size_t weight = std::max(bytes, value_read_weight_min);
+  const LoopSemaphore::Permit permit =
+      co_await bytes_in_flight_.acquire(clock, weight, clock.now() + value_read_timeout);
+  if (!permit.granted()) co_return too_many_value_reads();
+  const Placed placed = place(with_.metadata.view(), name);
+  LookOrder order;
+  order.n = placed.arc.n;
+  order.arc = placed.arc.arc;
+  order.data_keys.push_back(placed.data_key);
+  order.records = true;
+  ArcReader reader({with_, pages}, ArcReader::local_majority());
+  const Outcome<MergedArc> looked =
+      co_await reader.look(placed.view, std::move(order), clock.now() + value_read_timeout);
+  if (!looked) co_return looked.error();
+  Found found;
+  if (looked->keys.empty()) co_return found;
+  std::string record;
+  const Result<bool> exists =
+      append_shown(looked->keys.front(), *placed.bucket, *placed.view, clock.wall(), record);
+  if (!exists) co_return local_failure(exists.error());
+  if (*exists) found.values.emplace_back().value = SharedBytes(std::move(record));
+  co_return found;
 }
 
 Task<void> ValueReader::serve(Waiters::iterator key, std::size_t bytes) {

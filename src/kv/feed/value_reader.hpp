@@ -3,6 +3,7 @@
 
 #include "kv/coordinator.hpp"
 #include "kv/replica/part.hpp"
+#include "kv/scan/page_source.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/semaphore.hpp"
 
@@ -25,6 +26,8 @@ class ValueReader {
   /// a majority had by then, and no older state than an earlier result. `bytes` is the expected
   /// size of the values. Failures: those of a get, and overloaded.
   Task<Outcome<Found>> read(KeyName name, std::size_t bytes);
+  /// The same read, but not shared. If the key exists, its only value is its backup record.
+  Task<Outcome<Found>> read_record(PageSource& pages, KeyName name, std::size_t bytes);
 
  private:
   using Waiter = std::shared_ptr<Inbox<Outcome<Found>>>;

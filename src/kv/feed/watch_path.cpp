@@ -57,10 +57,13 @@ Task<Outcome<std::unique_ptr<Feed>>> WatchPath::watch(Watch request) {
       co_return too_old("the bucket was dropped after the cursor was issued");
     from = *std::move(cursor);
   }
-  const bool resumes = from.has_value();
-  std::optional<Failure> failure = co_await feed->begin(std::move(from), request.deadline);
+  std::optional<Failure> failure = co_await feed->begin(from, request.deadline);
+  if (!failure && request.records) failure = co_await feed->begin_round(request.deadline);
   if (failure) co_return *std::move(failure);
-  if (resumes) {
+  if (from) {
+    const Outcome<bool> undone = co_await feed->is_undone(*from, request.deadline);
+    if (!undone) co_return undone.error();
+    if (*undone) co_return too_old("the cursor has changes that were undone, as by a restore");
     const bool old = co_await feed->is_too_old(request.deadline);
     if (old) co_return too_old("the changes since the cursor are no longer retained");
   }

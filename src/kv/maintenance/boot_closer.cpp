@@ -28,6 +28,14 @@ bool has_watched_bucket(const cluster::View& view) {
                              [&](unsigned family) { return view.watches(family); });
 }
 
+Duration longest_eventual_history(const cluster::View& view) {
+  std::uint64_t seconds = 0;
+  for (const auto& [name, bucket] : view.bucket_classes())
+    if (bucket.conflicts != cluster::Conflicts::strong)
+      seconds = std::max(seconds, bucket.history_seconds);
+  return std::chrono::seconds(seconds);
+}
+
 }  // namespace
 
 std::vector<cluster::CloseBoots> closing_commands(Epoch sealed,
@@ -82,9 +90,11 @@ bool BootCloser::is_time(const cluster::State& state) {
   const Instant now = parts_.loop.clock().now();
   if (std::exchange(epoch_, state.epoch) != state.epoch) since_ = now;
   if (std::exchange(closed_at_, state.closing.closed.at) != state.closing.closed.at)
-    watches_until_ = now + parts_.limits.watched_interval;
+    closing_seen_ = now;
   if (!has_unclosed_boots(state)) return false;
-  if (now < watches_until_ && has_watched_bucket(*parts_.metadata.view())) return false;
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  const Duration pause = std::max(parts_.limits.watched_interval, longest_eventual_history(*view));
+  if (closing_seen_ && now < *closing_seen_ + pause && has_watched_bucket(*view)) return false;
   return sealed_anew(state) || now - since_ >= parts_.limits.calm;
 }
 

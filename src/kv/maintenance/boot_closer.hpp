@@ -16,6 +16,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <vector>
 
 namespace ouro::kv {
@@ -44,8 +45,8 @@ class BootCloser final : public Worker {
   Parts parts_;
   Epoch epoch_ = 0;  // of the cluster when it changed last
   Instant since_{};
-  Epoch closed_at_ = 0;      // of the latest closing
-  Instant watches_until_{};  // cursors from before that closing are valid until then
+  Epoch closed_at_ = 0;                  // of the latest closing
+  std::optional<Instant> closing_seen_;  // when this run learned of it
 };
 
 /// The commands that tell the log of the proof, each of a size that it takes.

@@ -564,6 +564,7 @@ Task<Result<OldNames>> AntiEntropy::old_names(OldNamesOrder order) {
 
 RepairStatus AntiEntropy::status(bool all_arcs) const {
   RepairStatus status = status_of_arcs(parts_, arcs_, started_, all_arcs);
+  status.history = trimmer_.history();
   status.paused = paused_;
   status.rounds = rounds_;
   status.keys_repaired = keys_repaired_;

@@ -7,10 +7,12 @@
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/replica/log_retention.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/task.hpp"
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -80,6 +82,8 @@ struct RepairStatus {
   ScrubReport scrub;
   CanaryReport canary;
   std::vector<ArcDifference> arcs;  ///< Those that differ, or all.
+  /// What this node retains for watches, by bucket_tag(). It is not part of `log_bytes`.
+  std::map<BucketTag, RetainedHistory> history{};
 };
 
 /// One node's anti-entropy. Any loop may call.

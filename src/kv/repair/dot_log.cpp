@@ -49,6 +49,8 @@ Result<LoggedRows> logged_rows(engine::Db& db, ArcId arc, const DotSet& dots,
       if (!change) return change.error();
       const std::size_t bytes = rows->key().size() + rows->value().size();
       found.rows.push_back({change->dot, static_cast<std::uint32_t>(bytes)});
+      if (const Result<DataKey> key = parse_data_key(rows->value()))
+        found.rows.back().tag = bucket_tag(key->bucket);
       if (found.rows.size() < rows_max) continue;
       found.rest.subtract(up_to(interval, change->dot));
       return found;

@@ -5,12 +5,14 @@
 
 #include "base/result.hpp"
 #include "engine/db.hpp"
+#include "kv/model/bucket_tag.hpp"
 #include "kv/model/dot_set.hpp"
 #include "kv/model/storage_key.hpp"
 #include "runtime/clock.hpp"
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -19,6 +21,7 @@ namespace ouro::kv {
 struct LoggedRow {
   Dot dot;
   std::uint32_t bytes = 0;
+  std::optional<BucketTag> tag{};  ///< Nothing if its key belongs to another arc.
 };
 struct LoggedRows {
   std::vector<LoggedRow> rows;

@@ -4,10 +4,13 @@
 #include "kv/flow/committed.hpp"
 #include "kv/repair/arc_status.hpp"
 #include "kv/repair/dot_log.hpp"
+#include "kv/repair/trim_step.hpp"
+#include "kv/storage/summary_rows.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/on_lane.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace ouro::kv {
@@ -30,11 +33,38 @@ std::size_t rows_to_trim(Duration round) {
   return std::min(rows_trimmed_least << doublings, rows_at_once);
 }
 
-// Not synced: a row that comes back after a crash does no harm.
-Task<Status> remove_rows(engine::Db& db, ArcId arc, const std::vector<LoggedRow>& rows) {
-  engine::Batch batch;
-  for (const LoggedRow& row : rows) batch.remove(changes_table, change_key(arc, row.dot));
-  return committed(db, std::move(batch), engine::Durability::memory);
+struct RowsToTrim {
+  LoggedRows found;
+  StoredSummary stored;
+};
+
+Result<RowsToTrim> read_rows_to_trim(engine::Db& db, ArcId arc, const DotSet& dots,
+                                     std::size_t count) {
+  Result<LoggedRows> found = logged_rows(db, arc, dots, count);
+  if (!found) return found.error();
+  Result<StoredSummary> stored = read_summary(db, arc, nullptr);
+  if (!stored) return stored.error();
+  return RowsToTrim{*std::move(found), *std::move(stored)};
+}
+
+void note_released(ArcLedger& ledger, const DotSet& dots, const std::vector<LoggedRow>& rows) {
+  for (const LoggedRow& row : rows) {
+    if (!ledger.measured.contains(row.dot)) continue;
+    // Rows of an arc that was cut in two may have become smaller since they were counted.
+    ledger.log_rows -= std::min<std::uint64_t>(ledger.log_rows, 1);
+    ledger.log_bytes -= std::min<std::uint64_t>(ledger.log_bytes, row.bytes);
+  }
+  ledger.trimmed.add(dots);
+  ledger.measured.subtract(dots);
+  if (ledger.measured.empty()) ledger.log_rows = ledger.log_bytes = 0;
+}
+
+/// Changes when the arc's log is dropped, split or rebuilt; nothing while it must not be trimmed.
+std::optional<std::uint64_t> life_of_log(const HomeState& state, ArcId arc) {
+  const auto found = state.arcs.find(arc);
+  if (found == state.arcs.end() || state.dropping(arc) || !state.log_is_whole(arc))
+    return std::nullopt;
+  return found->second.lives;
 }
 
 /// Those of the measured dots that every recently compared owner has.
@@ -80,12 +110,16 @@ Task<void> DotLogTrimmer::keep_logs() {
     if (!kept) all = kept;
   }
   const Status cut = co_await cut_logs();
+  if (parts_.loop.clock().now() >= next_retention_) {
+    const Status applied = co_await apply_retention();
+    if (!applied) all = applied;
+  }
   kept_ = cut ? all : cut;
   keeping_ = false;
 }
 
 // Rows go once all owners have what they tell, and all who are about to be owners; those of watched
-// buckets a while later.
+// buckets stay until apply_retention() removes them.
 Task<Status> DotLogTrimmer::keep_log(ArcId arc) {
   OwnedArc& owned = *arcs_.find(arc);
   ArcLedger& ledger = owned.ledger;
@@ -100,7 +134,6 @@ Task<Status> DotLogTrimmer::keep_log(ArcId arc) {
   // Their rows may still come, and would then be neither counted nor trimmed.
   kept.subtract(parts_.home.committer().journal().held(arc));
   DotSet everywhere = ledger.common(kept, owned.others);
-  everywhere = retention_.free(arc, everywhere, *parts_.metadata.view(), now);
   check(mine->covers(everywhere));  // R12: entries of a stream in progress must stay
   const Status trimmed = co_await trim(arc, std::move(everywhere));
   if (!trimmed || arcs_.find(arc) == nullptr) co_return trimmed;
@@ -115,35 +148,81 @@ Task<Status> DotLogTrimmer::keep_log(ArcId arc) {
 // the more the more is written. In small batches instead, for those writes wait behind each, on
 // all owners at the same moment.
 Task<Status> DotLogTrimmer::trim(ArcId arc, DotSet dots) {
-  Clock& clock = parts_.loop.clock();
-  while (!dots.empty() && !stopping_) {
-    const std::size_t rows = rows_to_trim(clock.now() - keeping_since_);
-    auto work = [&db = parts_.db, arc, dots, rows] { return logged_rows(db, arc, dots, rows); };
-    auto looking = on_lane<LoggedRows>(parts_.lane, std::move(work));
-    Result<LoggedRows> found = co_await std::move(looking);
-    if (!found) co_return found.error();
-    if (!found->rows.empty()) {
-      const Status removed = co_await remove_rows(parts_.db, arc, found->rows);
-      if (!removed) co_return removed;
-      if (parts_.statistics != nullptr) parts_.statistics->dots_trimmed.add(found->rows.size());
-      co_await sleep_until(clock, clock.now() + between_trims);
-    }
-    OwnedArc* const owned = arcs_.find(arc);
-    if (owned == nullptr) break;
-    ArcLedger& ledger = owned->ledger;
-    for (const LoggedRow& row : found->rows) {
-      if (!ledger.measured.contains(row.dot)) continue;
-      // Rows of an arc that was cut in two may have become smaller since they were counted.
-      ledger.log_rows -= std::min<std::uint64_t>(ledger.log_rows, 1);
-      ledger.log_bytes -= std::min<std::uint64_t>(ledger.log_bytes, row.bytes);
-    }
-    const DotSet done = dots.difference(found->rest);
-    ledger.trimmed.add(done);
-    ledger.measured.subtract(done);
-    if (ledger.measured.empty()) ledger.log_rows = ledger.log_bytes = 0;
-    dots = std::move(found->rest);
+  while (!dots.empty() && !stopping_ && arcs_.find(arc) != nullptr) {
+    Result<DotSet> rest = co_await trim_batch(arc, std::move(dots), nullptr);
+    if (!rest) co_return rest.error();
+    dots = *std::move(rest);
   }
   co_return Status();
+}
+
+// Removes the rows with `expired` tags, or without those, the rows that no watch needs. Returns the
+// dots that are left to do.
+Task<Result<DotSet>> DotLogTrimmer::trim_batch(ArcId arc, DotSet dots,
+                                               const std::set<BucketTag>* expired) {
+  Clock& clock = parts_.loop.clock();
+  const std::optional<std::uint64_t> life = life_of_log(parts_.home.state(), arc);
+  const std::size_t rows = rows_to_trim(clock.now() - keeping_since_);
+  auto work = [&db = parts_.db, arc, dots, rows] { return read_rows_to_trim(db, arc, dots, rows); };
+  auto looking = on_lane<RowsToTrim>(parts_.lane, std::move(work));
+  Result<RowsToTrim> read = co_await std::move(looking);
+  if (!read) co_return read.error();
+  // The summary must not be written back into a log that has lost its rows.
+  if (!life || life != life_of_log(parts_.home.state(), arc))
+    co_return Error{ErrorCode::busy, "the dot log is being split or removed"};
+
+  const DotSet done = dots.difference(read->found.rest);
+  const TrimInput input{arc, done, read->found.rows, read->stored.summary, policy()};
+  TrimStep step = expired != nullptr ? expire_rows(input, *expired)
+                                     : release_rows(input, clock.now(), clock.wall());
+  engine::Batch batch;
+  for (const Dot& dot : step.removed) batch.remove(changes_table, change_key(arc, dot));
+  replace_summary(batch, arc, read->stored, step.summary);
+  if (!batch.empty()) {
+    // Not synced: rows that come back after a crash do no harm.
+    const Status removed =
+        co_await committed(parts_.db, std::move(batch), engine::Durability::memory);
+    if (!removed) co_return removed.error();
+    if (parts_.statistics != nullptr) parts_.statistics->dots_trimmed.add(step.removed.size());
+    co_await sleep_until(clock, clock.now() + between_trims);
+  }
+  if (OwnedArc* const owned = arcs_.find(arc); owned != nullptr && expired == nullptr) {
+    note_released(owned->ledger, done, read->found.rows);
+    for (LogSegment& segment : step.retained) owned->ledger.retained.add(std::move(segment));
+  }
+  co_return std::move(read->found.rest);
+}
+
+const RetentionPolicy& DotLogTrimmer::policy() {
+  if (auto view = parts_.metadata.view(); view != policy_view_) {
+    policy_ = RetentionPolicy(*view, parts_.home.state().parts.map.loops);
+    policy_view_ = std::move(view);
+  }
+  return policy_;
+}
+
+Task<Status> DotLogTrimmer::apply_retention() {
+  const Instant now = parts_.loop.clock().now();
+  next_retention_ = now + parts_.limits.log_interval;
+  RetainedLogs logs;
+  for (const auto& [arc, owned] : arcs_.all()) logs[arc] = &owned.ledger.retained;
+  RetentionPlan plan = plan_retention(logs, policy(), parts_.limits.log_bytes, now);
+  history_ = std::move(plan.remaining);
+  for (const auto& [tag, until] : plan.short_until) short_until_[tag] = until;
+  std::erase_if(short_until_, [now](const auto& entry) { return entry.second <= now; });
+  for (const auto& [tag, until] : short_until_) history_[tag].cut_short = true;
+
+  Status all;
+  for (const RetentionPlan::Removal& removal : plan.removals) {
+    Result<DotSet> rest = removal.dots;
+    while (rest && !rest->empty() && !stopping_)
+      rest = co_await trim_batch(removal.arc, *std::move(rest), &removal.tags);
+    if (!rest)
+      all = rest.error();
+    else if (OwnedArc* const owned = arcs_.find(removal.arc))
+      owned->ledger.retained.remove(removal.dots, removal.tags);
+  }
+  co_return all;
 }
 
 Task<Status> DotLogTrimmer::measure(ArcId arc, DotSet dots) {
@@ -184,7 +263,7 @@ Task<Status> DotLogTrimmer::date_log(ArcId arc) {
 }
 
 // The log is bounded, however long somebody is away: the largest are cut first, of what all who are
-// there have. Who comes back streams those arcs.
+// there have. Who comes back streams those arcs. Watched buckets keep their rows.
 Task<Status> DotLogTrimmer::cut_logs() {
   while (!stopping_) {
     std::uint64_t bytes = 0;

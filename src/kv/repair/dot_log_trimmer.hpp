@@ -6,6 +6,10 @@
 #include "kv/replica/log_retention.hpp"
 #include "runtime/nursery.hpp"
 
+#include <map>
+#include <memory>
+#include <set>
+
 namespace ouro::kv {
 
 /// For use on the home loop only. Borrows its arguments, and keeps its results in the arcs'
@@ -22,20 +26,29 @@ class DotLogTrimmer {
   void stop() { stopping_ = true; }
   /// Of the last completed rounds.
   const Status& status() const { return retired_ ? kept_ : retired_; }
+  /// What is retained for watches, as of the last look.
+  const std::map<BucketTag, RetainedHistory>& history() const { return history_; }
 
  private:
   Task<void> retire_journal();
   Task<void> keep_logs();
   Task<Status> keep_log(ArcId arc);
   Task<Status> trim(ArcId arc, DotSet dots);
+  Task<Result<DotSet>> trim_batch(ArcId arc, DotSet dots, const std::set<BucketTag>* expired);
+  Task<Status> apply_retention();
+  const RetentionPolicy& policy();
   Task<Status> measure(ArcId arc, DotSet dots);
   Task<Status> date_log(ArcId arc);
   Task<Status> cut_logs();
 
   const RepairParts& parts_;
   OwnedArcs& arcs_;
-  LogRetention retention_;
-  Instant keeping_since_{};  // when the last round over the arcs began
+  std::shared_ptr<const cluster::View> policy_view_;
+  RetentionPolicy policy_;
+  Instant next_retention_{};
+  std::map<BucketTag, RetainedHistory> history_;
+  std::map<BucketTag, Instant> short_until_;  // see RetentionPlan
+  Instant keeping_since_{};                   // when the last round over the arcs began
   Status retired_, kept_;
   bool keeping_ = false;
   bool retiring_ = false;

@@ -15,8 +15,8 @@ struct CloserLimits {
   Duration interval = std::chrono::seconds(5);
   /// So long the cluster must not have changed: restarts seldom come alone.
   Duration calm = std::chrono::seconds(30);
-  /// The least time between two closings while a bucket is watched. A watch can resume across one
-  /// closing only (kv/feed/change_log.hpp).
+  /// The least time between two closings while a bucket is watched, unless its `history` is longer.
+  /// A watch can resume across one closing only (kv/feed/change_log.hpp).
   Duration watched_interval = log_kept;
 };
 
@@ -35,7 +35,7 @@ struct RepairLimits {
   Duration log_interval = std::chrono::seconds(10);
   std::uint64_t log_rows = 4096;
   /// Of the dot log. Beyond it the log is cut, and whoever lacks what it told
-  /// streams instead.
+  /// streams instead. Watched buckets without a bound of their own share as much again.
   std::uint64_t log_bytes = std::uint64_t{256} << 20;
   /// Of dropped buckets that nobody uses again; the cluster forgets what is beyond.
   std::size_t old_names = 1000;

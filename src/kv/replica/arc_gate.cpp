@@ -5,6 +5,7 @@
 #include "kv/model/placed.hpp"
 #include "kv/storage/dot_log_reader.hpp"
 #include "kv/storage/halving.hpp"
+#include "kv/storage/summary_rows.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/post.hpp"
@@ -328,16 +329,21 @@ Result<bool> ArcGate::copy_log(engine::Batch& batch, ArcId from, const std::vect
       batch.put(changes_table, change_key(part, dot), now == part ? data_key : std::string_view());
   };
   std::size_t count = 0;
-  Status read =
-      DotLogReader(parts_.db, from).read_all([&](const Dot& dot, std::string_view data_key) {
-        copy(dot, data_key);
-        return ++count < rows_max;
-      });
+  const auto snapshot = parts_.db.snapshot();
+  Status read = DotLogReader(parts_.db, from, snapshot)
+                    .read_all([&](const Dot& dot, std::string_view data_key) {
+                      copy(dot, data_key);
+                      return ++count < rows_max;
+                    });
   for (const auto& [name, state] : state_.keys)  // on their way there
     if (state.arc == from)
       for (const Dot& dot : state.on_its_way) copy(dot, name);
   if (!read) return read.error();
-  return count < rows_max;
+  if (count >= rows_max) return false;
+  const Result<StoredSummary> stored = read_summary(parts_.db, from, snapshot.get());
+  if (!stored) return stored.error();
+  for (const ArcId part : parts) add_summary(batch, part, stored->summary.encode());
+  return true;
 }
 
 /// What is being removed here is removed with all who part: nobody else knows of their share.

@@ -4,6 +4,7 @@
 #include "kv/flow/committed.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/storage/halving.hpp"
+#include "kv/storage/summary_rows.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
 #include "runtime/coroutine.hpp"
@@ -186,6 +187,7 @@ Task<Status> ArcUpkeep::copy_inherited_log(ArcId arc, Lane& lane) {
     more = page && arc.bits == state_.bits;
     if (!more) continue;
     more = page->more;
+    add_summary(batch, arc, page->summary);
     for (const auto& [dot, data_key] : page->entries) {
       const bool own = parted(*parent.view, parent.arc, data_key) == arc;
       batch.put(changes_table, change_key(arc, dot), own ? std::string_view(data_key) : "");

@@ -6,6 +6,7 @@
 
 #include "base/node_id.hpp"
 #include "kv/model/dot_set.hpp"
+#include "kv/replica/log_retention.hpp"
 #include "runtime/clock.hpp"
 
 #include <chrono>
@@ -64,7 +65,9 @@ struct OwnerRecord {
 /// Of one (arc, N). A value.
 struct ArcLedger {
   std::map<NodeId, OwnerRecord> peers;
-  DotSet trimmed;   ///< Dots whose rows of the dot log were removed, or never were there.
+  DotSet
+      trimmed;  ///< Dots whose rows of the dot log were removed, are only retained, or never were.
+  RetainedLog retained{};
   DotSet measured;  ///< Dots whose rows are counted below.
   std::uint64_t log_rows = 0;
   std::uint64_t log_bytes = 0;

@@ -1,40 +1,107 @@
-// How long does the dot log stay for those who watch?
+// How long the rows of the dot log stay for watches, once replication has no need of them.
+//
+// Pure code. Rows are kept by the tag of their bucket, so the rare buckets that share a tag share
+// the longer retention and the larger bound.
 #pragma once
 
 #include "cluster/state/view.hpp"
+#include "kv/model/bucket_tag.hpp"
 #include "kv/model/dot_set.hpp"
 #include "kv/model/storage_key.hpp"
 #include "runtime/clock.hpp"
 
 #include <chrono>
+#include <cstddef>
+#include <cstdint>
 #include <map>
+#include <optional>
+#include <set>
+#include <vector>
 
 namespace ouro::kv {
 
-/// Rows of watched buckets stay at least so long, and at most about twice as long.
+/// The retention of a watched bucket without `history`.
 constexpr Duration log_kept = std::chrono::minutes(10);
 
-/// Says which rows of an arc's dot log nobody who watches a bucket may still ask for. Whoever trims
-/// the log asks, again and again; for use on one loop.
-///
-/// A row says nothing of its age. So the set of dots is remembered as it was some time ago: what
-/// was in it then is at least that old. After a restart everything is new again.
-class LogRetention {
+/// What the buckets of one view ask of one home loop. A value.
+class RetentionPolicy {
  public:
-  explicit LogRetention(Duration kept = log_kept) : kept_(kept) {}
+  /// Stands for all rows. Below Feature::history, a watch needs those of other buckets too.
+  static constexpr BucketTag all_rows = bucket_tag_count;
 
-  /// Those of `dots` whose rows may go; all of them where no bucket with the arc's N is watched.
-  DotSet free(ArcId arc, const DotSet& dots, const cluster::View& view, Instant now);
-
- private:
-  struct Memory {
-    DotSet old;  ///< All were there when `newer` was begun.
-    DotSet newer;
-    Instant begun;  ///< When `newer` was noted.
+  struct Rule {
+    Duration time{};  ///< Zero: the rows are not retained.
+    std::uint64_t bytes = 0;
+    bool shares_bound = true;  ///< The rows also count toward RepairLimits::log_bytes.
   };
 
-  Duration kept_;
-  std::map<ArcId, Memory> memories_;
+  RetentionPolicy() = default;
+  /// Each of the node's `loops` gets an equal share of a bucket's bytes.
+  RetentionPolicy(const cluster::View& view, std::size_t loops);
+
+  Rule rule(BucketTag tag) const;
+  bool watches(ArcId arc) const { return families_.contains(arc.n); }
+  /// Whether the arc's log has a LogSummary.
+  bool summarizes(ArcId arc) const { return per_bucket_ && watches(arc); }
+  /// The tag under which a row is retained, if it is. A row without a key has no `tag`.
+  std::optional<BucketTag> retained_as(ArcId arc, std::optional<BucketTag> tag) const;
+
+ private:
+  bool per_bucket_ = false;
+  std::set<unsigned> families_;
+  Rule default_;
+  std::map<BucketTag, Rule> rules_;
 };
+
+/// Retained rows of about the same age.
+struct LogSegment {
+  DotSet dots{};  ///< Theirs and those between them. Disjoint from other segments.
+  std::map<BucketTag, std::uint64_t> bytes{};
+  Instant first{};  ///< When replication stopped needing the first row,
+  Instant last{};   ///< and the last.
+};
+
+/// The retained rows of one arc. It is rebuilt from the log after a restart or a move.
+class RetainedLog {
+ public:
+  /// Rows stay up to this much longer than their retention.
+  static constexpr Duration segment_time = std::chrono::minutes(5);
+
+  void add(LogSegment rows);
+  /// The rows with these tags were removed from the segment that has exactly `dots`.
+  void remove(const DotSet& dots, const std::set<BucketTag>& tags);
+  /// Oldest first.
+  const std::vector<LogSegment>& segments() const { return segments_; }
+
+ private:
+  std::vector<LogSegment> segments_;
+  std::uint64_t bytes_ = 0;
+};
+
+/// What a node keeps of the changes of one bucket.
+struct RetainedHistory {
+  std::uint64_t bytes = 0;
+  Duration age{};          ///< Of the oldest change.
+  bool cut_short = false;  ///< A bound on bytes removed changes that would still be retained.
+};
+
+struct RetentionPlan {
+  struct Removal {
+    ArcId arc{};
+    DotSet dots{};  ///< Of one segment.
+    std::set<BucketTag> tags{};
+  };
+  std::vector<Removal> removals;
+  std::map<BucketTag, RetainedHistory> remaining;
+  /// Where a bound removes rows early: when the newest of them would have expired.
+  std::map<BucketTag, Instant> short_until;
+};
+
+using RetainedLogs = std::map<ArcId, const RetainedLog*>;
+
+/// Removes what has expired, and then the oldest rows of each bucket that exceeds its bound. The
+/// largest of the buckets that share `shared_bytes` yield first.
+RetentionPlan plan_retention(const RetainedLogs& logs, const RetentionPolicy& policy,
+                             std::uint64_t shared_bytes, Instant now);
 
 }  // namespace ouro::kv

@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "kv/replica/build_watch.hpp"
 #include "kv/storage/bucket_places.hpp"
+#include "kv/storage/summary_rows.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -341,6 +342,7 @@ engine::Batch StreamMerger::batch_of(const StreamPart& part, const PartDraft& dr
     batch.put(changes_table, change_key(part.arc, dot), name);
   for (const auto& [dot, name] : part.log)
     batch.put(changes_table, change_key(part.arc, dot), name);
+  add_summary(batch, part.arc, part.log_summary);
   for (const std::string_view name : draft.unverified)
     batch.put(clocks_table, unverified_key(name), std::string());
   // With a stream record there is always a clock: it says who has taken a part of both.
@@ -429,6 +431,7 @@ Task<Status> StreamMerger::forget_clock(ArcId id) {
   if (arc.dropping) co_return being_dropped(id);
   engine::Batch batch;
   batch.put(clocks_table, clock_key(id), encode_clock(DotSet(), arc.parted));
+  batch.remove(changes_table, summary_key(id));  // rows that it relies on may be lost too
   batch.remove(clocks_table, stream_key(id));
   UniqueFunction<void()> install([&arc] { forget(arc, true); });
   const Status durable = co_await committer_.queue(id, std::move(batch), std::move(install));

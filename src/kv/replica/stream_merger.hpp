@@ -44,6 +44,7 @@ struct StreamPart {
   bool defers_dots = false;
   bool rebuilds = false;  ///< The local keys may be older than a clock that was discarded.
   std::vector<std::pair<Dot, std::string>> log;  ///< Entries of the other replica's dot log.
+  std::string log_summary{};                     ///< LogPage::summary of those entries.
 };
 
 class StreamMerger {

@@ -20,7 +20,7 @@ Status DotLogReader::read(const Interval& interval, const Visitor& visit) {
 
 Status DotLogReader::read_all(const Visitor& visit) {
   constexpr std::uint32_t highest = std::numeric_limits<std::uint32_t>::max();
-  return read_range(Dot(), {{NodeId(highest), highest}, counter_max + 1}, visit);
+  return read_range({{NodeId(1), 0}, 0}, {{NodeId(highest), highest}, counter_max + 1}, visit);
 }
 
 // `end` is excluded. The journal fills the gaps between the rows.

@@ -2,6 +2,7 @@
 
 #include "kv/flow/committed.hpp"
 #include "kv/storage/journal_rows.hpp"
+#include "kv/storage/summary_rows.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/on_lane.hpp"
 
@@ -36,6 +37,12 @@ Status add_change(engine::Batch& batch, std::string_view row, std::string_view d
   }
   batch.remove(changes_table, row);
   return {};
+}
+
+void split_summary(engine::Batch& batch, ArcId whole, std::string_view row,
+                   std::string_view summary) {
+  for (const ring::Arc which : {0, 1}) add_summary(batch, whole.half(which), summary);
+  batch.remove(changes_table, row);
 }
 
 Status add_mark(engine::Batch& batch, ArcId whole, std::string_view row) {
@@ -178,7 +185,9 @@ Status add_log(engine::Db& db, ArcId whole, LogPiece& piece) {
       piece.next.row = changes->key();
       return {};
     }
-    if (const Status added = add_change(piece.batch, changes->key(), changes->value()); !added)
+    if (changes->key().starts_with(summary_key(whole)))
+      split_summary(piece.batch, whole, changes->key(), changes->value());
+    else if (const Status added = add_change(piece.batch, changes->key(), changes->value()); !added)
       return added.error();
   }
   if (const Status status = changes->status(); !status) return status.error();

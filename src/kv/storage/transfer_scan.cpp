@@ -4,6 +4,7 @@
 #include "base/hash.hpp"
 #include "kv/model/object.hpp"
 #include "kv/storage/dot_log_reader.hpp"
+#include "kv/storage/summary_rows.hpp"
 #include "kv/storage/tables.hpp"
 
 #include <algorithm>
@@ -70,6 +71,13 @@ DotSet from_dot(const Interval& interval, const Dot& dot) {
       rest.add(Interval{interval.actor, 0, counter_max, dot.actor.boot + 1});
   }
   return rest;
+}
+
+DotSet dots_after(const DotSet& dots, std::optional<Dot> after) {
+  if (!after) return dots;
+  DotSet rest;
+  for (const Interval& interval : dots.intervals()) rest.add(from_dot(interval, *after));
+  return rest.difference({*after});
 }
 
 Result<std::string> record_with_passed(const ArcSnapshot& at, const std::string& key,
@@ -223,20 +231,22 @@ Result<LogPage> read_log_page(const ArcSnapshot& at, const DotSet& dots, std::op
   LogPage page;
   std::size_t bytes = 0;
   const auto add = [&](const Dot& dot, std::string_view data_key) {
-    if (dot == after) return true;
     page.more = page.entries.size() >= limits.keys || bytes >= limits.bytes;
     if (!page.more) page.entries.push_back({dot, std::string(data_key)});
     bytes += data_key.size();
     return !page.more;
   };
-  DotLogReader log(*at.db, at.arc, at.snapshot);
-  for (const Interval& whole : dots.intervals()) {
-    const DotSet rest = from_dot(whole, after.value_or(Dot()));
-    for (const Interval& interval : rest.intervals()) {
-      if (const Status read = log.read(interval, add); !read) return read.error();
-      if (page.more) return page;
-    }
+  const auto snapshot = at.snapshot ? at.snapshot : at.db->snapshot();
+  DotLogReader log(*at.db, at.arc, snapshot);
+  DotSet covered = dots_after(dots, after);
+  for (const Interval& interval : covered.intervals()) {
+    if (const Status read = log.read(interval, add); !read) return read.error();
+    if (page.more) break;
   }
+  if (page.more) covered.subtract(dots_after(covered, page.entries.back().dot));
+  const Result<StoredSummary> stored = read_summary(*at.db, at.arc, snapshot.get());
+  if (!stored) return stored.error();
+  page.summary = stored->summary.restricted_to(covered).encode();
   return page;
 }
 

@@ -408,6 +408,7 @@ Task<Status> ArcPull::copy_log() {
     if (!page) co_return page.error();
     more = page->more;
     StreamPart part;
+    part.log_summary = std::move(page->summary);
     std::size_t cost = 0;
     for (LogEntry& entry : page->entries) {
       if (order.after && entry.dot <= *order.after)

@@ -98,6 +98,9 @@ void attachment_fields(auto& io, SetSketch& v) {
 void attachment_fields(auto& io, LogPage& v) {
   io(v.more, at_most(v.entries, entries_max));
   io.require(!v.more || !v.entries.empty());
+  if (!io.trailing(!v.summary.empty())) return;
+  io(v.summary);
+  io.require(!v.summary.empty());
 }
 
 bool is_transfer_request(std::uint16_t kind) {

@@ -97,6 +97,8 @@ struct LogEntry {
 struct LogPage {
   std::vector<LogEntry> entries;  ///< In ascending order of dots.
   bool more = false;
+  /// The encoded LogSummary of the dots that this page spans; always empty below Feature::history.
+  std::string summary{};
 };
 
 struct CloseOrder {

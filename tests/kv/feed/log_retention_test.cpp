@@ -1,5 +1,7 @@
 #include "kv/replica/log_retention.hpp"
 
+#include "base/feature.hpp"
+#include "kv/repair/trim_step.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/fixed_metadata.hpp"
@@ -13,41 +15,121 @@ namespace {
 
 using namespace std::chrono_literals;
 
-cluster::View view_with(bool watch) {
+const ArcId arc{1, 3, 4};
+constexpr Instant start{1h};
+constexpr WallTime hour_us = WallTime{3600} * 1'000'000;
+constexpr std::uint32_t mebibyte = 1 << 20;
+
+RetentionPolicy policy_at(std::uint32_t level) {
   cluster::Settings settings;
   settings.cluster = 7;
   settings.arcs = 4;
-  settings.defaults.watch = watch;
   settings.nodes.push_back({NodeId(1), "n1", "10.0.0.1", 7070, 7170, "z", 1});
-  return cluster::first_view(settings);
+  cluster::ViewParts parts = cluster::first_view(settings).parts();
+  parts.feature_level = level;
+  cluster::BucketProperties bucket;
+  bucket.watch = true;
+  parts.buckets["quiet"] = bucket;
+  parts.buckets["busy"] = bucket;
+  bucket.history_seconds = 86'400;
+  bucket.history_mib = 2;
+  parts.buckets["day"] = bucket;
+  return {cluster::View(std::move(parts)), 1};
 }
 
-const ArcId arc{1, 3, 4};
-const Dot first = dot(n0, 1), second = dot(n0, 2);
-constexpr Instant start{1h};
+/// The log of one arc, whose rows are released one at a time.
+struct Log {
+  /// Returns whether the row was removed.
+  bool release(std::uint64_t counter, const char* bucket, Duration time, std::uint32_t bytes = 10) {
+    const DotSet dots{dot(n0, counter)};
+    const std::vector<LoggedRow> rows{{dot(n0, counter), bytes, bucket_tag(bucket)}};
+    const auto wall = 1000 * hour_us + static_cast<WallTime>(time / 1us);
+    TrimStep step = release_rows({arc, dots, rows, summary, policy}, start + time, wall);
+    summary = step.summary;
+    for (LogSegment& segment : step.retained) retained.add(std::move(segment));
+    return !step.removed.empty();
+  }
+  RetentionPlan plan(Duration time) const {
+    return plan_retention({{arc, &retained}}, policy, mebibyte, start + time);
+  }
+  DotSet unrelated_to(const char* bucket) const {
+    return summary.unrelated_to(std::vector{bucket_tag(bucket)});
+  }
+
+  RetentionPolicy policy = policy_at(level_of(Feature::history));
+  LogSummary summary;
+  RetainedLog retained;
+};
 
 }  // namespace
 
-TEST_CASE("where nobody can watch every row may go") {
-  LogRetention retention(10min);
-  CHECK(retention.free(arc, {first, second}, view_with(false), start) == DotSet{first, second});
+TEST_CASE("the row of an unwatched bucket goes at once, and only that bucket misses it") {
+  Log log;
+  CHECK(log.release(1, "unwatched", 0s));
+  CHECK(log.unrelated_to("quiet") == DotSet{dot(n0, 1)});
+  CHECK(log.unrelated_to("unwatched").empty());
 }
 
-TEST_CASE("rows of watched buckets stay for a while, and not for ever") {
-  const cluster::View view = view_with(true);
-  LogRetention retention(10min);
-  CHECK(retention.free(arc, {first}, view, start).empty());
-  CHECK(retention.free(arc, {first, second}, view, start + 9min).empty());
-  CHECK(retention.free(arc, {first, second}, view, start + 10min) == DotSet{first});
-  CHECK(retention.free(arc, {second}, view, start + 19min).empty());
-  CHECK(retention.free(arc, {second}, view, start + 20min) == DotSet{second});
+TEST_CASE("before the upgrade is finalized all rows are retained, and none is summarized") {
+  Log log;
+  log.policy = policy_at(5);
+  CHECK_FALSE(log.release(1, "unwatched", 0s));
+  CHECK(log.summary.encode().empty());
+  CHECK(log.plan(9min).removals.empty());
+  CHECK(log.plan(10min).removals.size() == 1);
 }
 
-TEST_CASE("arcs are remembered apart") {
-  const cluster::View view = view_with(true);
-  LogRetention retention(10min);
-  CHECK(retention.free(arc, {first}, view, start).empty());
-  CHECK(retention.free({2, 3, 4}, {first}, view, start + 10min).empty());
+TEST_CASE("each bucket's rows stay for its own retention") {
+  Log log;
+  CHECK_FALSE(log.release(1, "quiet", 0s));
+  CHECK_FALSE(log.release(2, "day", 0s));
+  CHECK(log.plan(9min).removals.empty());
+  const RetentionPlan::Removal first = log.plan(10min).removals.at(0);
+  CHECK(first.tags == std::set{bucket_tag("quiet")});
+  log.retained.remove(first.dots, first.tags);
+  CHECK(log.plan(23h).removals.empty());
+  CHECK(log.plan(23h).remaining.at(bucket_tag("day")).age == 23h);
+  CHECK(log.plan(24h).removals.at(0).tags == std::set{bucket_tag("day")});
+}
+
+TEST_CASE("a bound removes the oldest rows of the bucket that exceeds it") {
+  Log log;
+  const bool own_bound = GENERATE(false, true);
+  const char* const large = own_bound ? "day" : "busy";
+  log.release(1, "quiet", 0s);
+  for (int i = 2; i <= 4; ++i) log.release(i, large, i * 1s, own_bound ? mebibyte : 400'000);
+  const RetentionPlan plan = log.plan(1min);
+  REQUIRE(plan.removals.size() == 1);
+  CHECK(plan.removals[0].dots == DotSet{dot(n0, 1), dot(n0, 2)});
+  CHECK(plan.removals[0].tags == std::set{bucket_tag(large)});
+  CHECK(plan.short_until.contains(bucket_tag(large)));
+}
+
+TEST_CASE("retained rows keep their age across a restart, to the hour") {
+  Log log;
+  log.release(1, "day", 0s);
+  log.retained = {};
+  log.release(1, "day", 20h);
+  CHECK(log.plan(24h).removals.empty());
+  CHECK(log.plan(25h).removals.size() == 1);
+}
+
+TEST_CASE("a log summary forgets its oldest hours, and the buckets that only they had") {
+  Log log;
+  log.release(1, "once", 0s);
+  for (int hour = 1; hour < 40; ++hour) log.release(hour + 1, "unwatched", hour * 1h);
+  CHECK(log.unrelated_to("once").dot_count() == LogSummary::hours_max);
+  CHECK(log.summary.trimmed.size() == 1);
+}
+
+TEST_CASE("a log summary survives its encoding, and no truncation of it is accepted") {
+  Log log;
+  log.release(1, "unwatched", 0s);
+  log.release(2, "day", 2h);
+  const std::string bytes = log.summary.encode();
+  CHECK(LogSummary::decode(bytes) == log.summary);
+  for (std::size_t size = 0; size < bytes.size(); ++size)
+    CHECK_FALSE(LogSummary::decode(bytes.substr(0, size)).has_value());
 }
 
 }  // namespace log_retention_test

@@ -1,0 +1,53 @@
+// What is still known of the rows that were trimmed from an arc's dot log.
+#pragma once
+
+#include "kv/model/bucket_tag.hpp"
+#include "kv/model/dot_set.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+namespace ouro::kv {
+
+/// Lets a watch pass over the trimmed writes of other buckets. A value.
+///
+/// Invariant: each dot in `logged` has a row in the same log, or is in `trimmed` under the tag of
+/// its bucket, or changed no key of this arc. Removing dots from `logged` is therefore always safe.
+struct LogSummary {
+  using Hour = std::uint64_t;  ///< Since 1970.
+  /// Spans the longest `history` of an eventual bucket.
+  static constexpr std::size_t hours_max = 26;
+  static constexpr std::size_t intervals_per_hour_max = 1024;
+
+  /// The dots that had a row, by the hour in which replication stopped needing it.
+  std::map<Hour, DotSet> logged{};
+  /// Of each boot, all dots up to the last one that was trimmed.
+  std::map<BucketTag, DotSet> trimmed{};
+
+  /// Dots that are logged already keep their hour.
+  void add_logged(const DotSet& dots, Hour hour);
+  void add_trimmed(BucketTag tag, const Dot& dot);
+  /// The rows of `other` must join the log with it.
+  void merge(const LogSummary& other);
+  /// Applies the bounds, and forgets trimmed dots that are not logged any more.
+  void prune();
+
+  /// The summary of a copy that has only the rows of `dots`.
+  LogSummary restricted_to(const DotSet& dots) const;
+  /// The dots that, unless they have a row, were no writes to a bucket with one of these tags.
+  DotSet unrelated_to(std::span<const BucketTag> tags) const;
+
+  /// Empty if nothing is logged.
+  std::string encode() const;
+  /// Nothing if the bytes are malformed.
+  static std::optional<LogSummary> decode(std::string_view bytes);
+
+  bool operator==(const LogSummary&) const = default;
+};
+
+}  // namespace ouro::kv

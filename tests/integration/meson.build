@@ -44,6 +44,7 @@ other_tests = [
   'bounds',
   'browser_requests',
   'buckets',
+  'bulk_copy',
   'burst',
   'command',
   'convert',

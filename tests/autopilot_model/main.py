@@ -1,5 +1,6 @@
-"""Searches the models of docs/internals/autopilot.md breadth first. Exits with 0 if each verdict is the expected one.
+"""Searches the models of docs/internals/autopilot.md and seeding.md breadth first.
 
+Exits with 0 if each verdict is the expected one.
 Names of cases as arguments select those, and print their shortest counter-examples.
 """
 import sys
@@ -7,11 +8,14 @@ from collections import deque
 
 from move import Move
 from removal import Removal
+from seeding import Seed, Window
 
 CACHE = {"r": 3, "w": 1}
 # No order of steps breaks the promise, and some order finishes.
 HOLDS = {
     "removal": Removal((0, 3)),
+    "seed": Seed(),
+    "seed-window": Window(),
     "out-and-restore": Move("abc dbc abc"),
     "two-in-turn": Move("abc dbc dec", absent="ab"),
     "two-at-once": Move("abc dec", absent="ab"),
@@ -54,6 +58,9 @@ WEAKENED = [
     Move("abc|xy dbc|xy", scope="local", weak="own-region-unconfirmed"),
     Move("abc|xyz dbc|xyz", r=4, w=3, weak="ignore-global-w"),
     Move("abc|xyz dbc|xyz", r=3, w=4, weak="any-number-unaware"),
+    *map(Seed, ("seed-over-leftovers", "no-marker", "writes-during-seed", "removal-during-seed", "rows-before-objects",
+                "clock-before-objects", "newest-clock", "ignore-quarantine", "no-catch-up")),
+    *map(Window, ("report-during-seed", "forget-sent-reports", "ignore-other-receivers")),
 ]
 VIOLATED = {model.weak: model for model in WEAKENED}
 

@@ -27,9 +27,6 @@ constexpr Duration word_time = 2s;
 constexpr Duration voter_grace = 30s;
 /// So long a removed node is still told what happened to it.
 constexpr Duration farewell = 10s;
-/// Arcs on their way to one node at a time.
-constexpr std::size_t arcs_per_node = 8;
-constexpr std::size_t arcs_per_node_with_regions = 32;
 /// Whoever holds a bucket for longer has ended half way.
 constexpr Duration hold_time = 10s;
 /// A learner that lacks fewer entries may vote.
@@ -244,8 +241,7 @@ std::vector<ring::Arc> Steward::next_arcs(const State& state, const ArcLists& li
     if (has_automatic_change(state) && parts_.sightings.health(node, now).is_down())
       down.insert(node);
   BlockedMoves blocked(state, lists, std::move(down));
-  return arcs_to_start(state, lists,
-                       has_regions(state) ? arcs_per_node_with_regions : arcs_per_node,
+  return arcs_to_start(state, lists, arcs_per_node(state),
                        [&blocked](ring::Arc arc) { return blocked.waits(arc); });
 }
 

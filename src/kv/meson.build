@@ -275,6 +275,9 @@ kv_units = {
     'transfer/transfer_homes.cpp',
     'transfer/transfer_receiver.cpp',
     'transfer/transfer_source.cpp',
+    'transfer/arc_seed.cpp',
+    'transfer/seed_loader.cpp',
+    'transfer/seeder.cpp',
     # Apart from their folder, where a file-local name clashes.
     'coordinator/catch_up.cpp',
     'scan/kept_page.cpp',

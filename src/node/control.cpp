@@ -211,9 +211,15 @@ Task<void> Control::announce_founding() {
 }
 
 void Control::serve(kv::TransferHomes& homes, kv::RebuildGate& gate, kv::IndexBuilder& indexes) {
-  mover_ = std::make_unique<kv::Mover>(kv::Mover::Parts{
-      metadata_, liveness_, parts_.world.control(), parts_.identity.node, homes,
-      *parts_.storage.data, gate, std::bind_front(&kv::IndexBuilder::is_built, &indexes)});
+  const auto log_failed_seed = [](ring::Arc arc, const Error& why) {
+    spdlog::info("msg=\"a bulk copy was abandoned; the arc will be streamed\" arc={} cause={:?}",
+                 arc, why.message);
+  };
+  kv::SeederOptions seeding{parts_.config.repair.seed_bytes, log_failed_seed};
+  mover_ = std::make_unique<kv::Mover>(
+      kv::Mover::Parts{metadata_, liveness_, parts_.world.control(), parts_.identity.node, homes,
+                       *parts_.storage.data, gate,
+                       std::bind_front(&kv::IndexBuilder::is_built, &indexes), std::move(seeding)});
   mover_->start();
   nursery_.spawn(register_run());
   if (!found_leader_) start_unregistered();

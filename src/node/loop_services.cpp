@@ -415,8 +415,10 @@ Task<WorkerStep> LoopServices::keep_arcs() {
   const Status settled = co_await home.upkeep().settle(parts_.transfer_lane);
   const Status halved = co_await home.upkeep().finish_halving(parts_.transfer_lane);
   // An arc whose removal a crash cut off lets nothing in until it is gone, also where this node
-  // is to have it again by now. (Busy: the mover is at it.)
-  const Status dropped = co_await receiver.drop(home.state().drops());
+  // is to have it again by now. The mover is removing or seeding those that are busy.
+  std::vector<kv::ArcId> marked = home.state().drops();
+  std::erase_if(marked, [this](kv::ArcId arc) { return receiver.is_busy(arc); });
+  const Status dropped = co_await receiver.drop(std::move(marked));
   WorkerStep worst = WorkerStep::of(settled, second);
   for (const Status* const status : {&halved, &dropped})
     if (WorkerStep next = WorkerStep::of(*status, second); next.state > worst.state)

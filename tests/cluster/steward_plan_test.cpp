@@ -31,6 +31,21 @@ ring::Arc read_new(State& state) {
   return arcs[0];
 }
 
+TEST_CASE("each report of a receiver brings one more arc within the leader's reach", "[seed]") {
+  State state = joining(2);
+  ReceiverReports receiver{newcomer(state)};
+  const auto next = [&] { return arcs_to_start(state, ArcLists(state), arcs_per_node(state)); };
+  const auto safe = [&] { return arcs_out_of_reach(state, ArcLists(state), receiver); };
+  const std::vector<ring::Arc> first = next(), later = safe();
+  REQUIRE(later.size() == 8);
+  done(state, StartArcs{state.change->id, first});
+  CHECK(safe() == later);
+  receiver.reported.insert(first.front());
+  CHECK(safe() == std::vector(later.begin() + 1, later.end()));
+  cover(state, first.front());
+  CHECK(next() == std::vector{later.front()});
+}
+
 TEST_CASE("as many arcs are started as every node may have coming in") {
   State state = joining(3);
   CHECK(arcs_to_start(state, ArcLists(state), 2).size() == 2);

@@ -44,6 +44,9 @@ class BulkCopyTest(unittest.TestCase):
     def test_a_snapshot_is_bulk_loaded(self) -> None:
         self.assertLess(self.logged_share("strong", "", "conflict=strong", "shards=1"), 0.1)
 
+    def test_arcs_are_seeded(self) -> None:
+        self.assertLess(self.logged_share("data", "?r=1", "conflict=siblings"), 0.6)  # the first 8 of 32 are streamed
+
 
 if __name__ == "__main__":
     cluster.main()

@@ -80,6 +80,7 @@ suites += {'kv': [
     'sweep_mark_test.cpp',
     'targets_test.cpp',
     'transfer_drop_test.cpp',
+    'transfer_seed_test.cpp',
     'transfer_failure_test.cpp',
     'transfer_fence_test.cpp',
     'transfer_fixture.cpp',

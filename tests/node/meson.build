@@ -41,6 +41,7 @@ suites += {'node': [
     'cluster_test.cpp',
     'hint_test.cpp',
     'holders_test.cpp',
+    'seeding_test.cpp',
     'key_report_test.cpp',
     'late_write_test.cpp',
     'list_test.cpp',

@@ -59,6 +59,8 @@ void for_each_arc(const State& state, ArcPhase phase, Visit visit) {
 
 }  // namespace
 
+std::size_t arcs_per_node(const State& state) { return has_regions(state) ? 32 : 8; }
+
 std::vector<ring::Arc> arcs_to_start(const State& state, const ArcLists& lists,
                                      std::size_t per_node,
                                      const std::function<bool(ring::Arc)>& waits) {
@@ -79,6 +81,35 @@ std::vector<ring::Arc> arcs_to_start(const State& state, const ArcLists& lists,
   }
   std::ranges::sort(start);
   return start;
+}
+
+// An arc cannot overtake an earlier one that needs no further receivers. So it stays as long as
+// those would take all of the node's free places.
+std::vector<ring::Arc> arcs_out_of_reach(const State& state, const ArcLists& lists,
+                                         const ReceiverReports& receiver,
+                                         const std::function<bool(ring::Arc)>& waits) {
+  const std::size_t looked_at_max = 4 * arcs_per_node(state);
+  auto free = static_cast<std::ptrdiff_t>(arcs_per_node(state));
+  for_each_arc(state, ArcPhase::write_both, [&](ring::Arc arc) {
+    if (lists.receivers(arc).contains(receiver.node) && !receiver.reported.contains(arc) &&
+        !state.change->arcs[arc].covered.contains(receiver.node))
+      --free;
+  });
+  std::vector<ring::Arc> arcs;
+  std::vector<std::set<NodeId>> earlier;
+  for (std::uint32_t position = 0; state.change && position < state.arc_count(); ++position) {
+    const ring::Arc arc = arc_in_move_order(position, state.arc_count());
+    if (state.change->arcs[arc].phase != ArcPhase::before) continue;
+    const std::set<NodeId> receivers = lists.receivers(arc);
+    if (!receivers.contains(receiver.node) || (waits && waits(arc))) continue;
+    const auto goes_first = [&receivers](const std::set<NodeId>& others) {
+      return std::ranges::includes(receivers, others);
+    };
+    if (std::ranges::count_if(earlier, goes_first) >= free) arcs.push_back(arc);
+    earlier.push_back(receivers);
+    if (earlier.size() == looked_at_max) break;
+  }
+  return arcs;
 }
 
 std::map<NodeId, Epoch> words_needed(const State& state, const ArcLists& lists) {

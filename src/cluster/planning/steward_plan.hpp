@@ -13,6 +13,9 @@
 
 namespace ouro::cluster {
 
+/// How many arcs the leader lets be on their way to one node.
+std::size_t arcs_per_node(const State& state);
+
 /// The arcs that may begin to move now, ascending: as many as leave every node with at most
 /// `per_node` arcs coming in. Others wait, so that each arc is done soon after it began. None if
 /// the change stands still: what has not moved need not go back. Arcs for which `waits` holds are
@@ -20,6 +23,17 @@ namespace ouro::cluster {
 std::vector<ring::Arc> arcs_to_start(const State& state, const ArcLists& lists,
                                      std::size_t per_node,
                                      const std::function<bool(ring::Arc)>& waits = {});
+
+struct ReceiverReports {
+  NodeId node{};
+  std::set<ring::Arc> reported{};  ///< As covered, whether or not the state shows it yet.
+};
+
+/// Of the receiver's next arcs, those that arcs_to_start() cannot choose before it reports another
+/// one, whatever other nodes report. In move order, and at most four times arcs_per_node().
+std::vector<ring::Arc> arcs_out_of_reach(const State& state, const ArcLists& lists,
+                                         const ReceiverReports& receiver,
+                                         const std::function<bool(ring::Arc)>& waits = {});
 
 /// Whose word the arcs in read_new wait for: nodes that do not know yet that the arc is read
 /// elsewhere could answer a read among themselves, with what they have. By node, the epoch that it

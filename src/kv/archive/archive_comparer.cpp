@@ -84,7 +84,9 @@ Task<Status> ArchiveComparer::close_gap(ArchiveGap gap) {
   const std::shared_ptr<const cluster::View> view = with_.metadata.view();
   const ArcId arc{view->arc_of(key->token), family_of(*view, *key), view->ring().arc_count()};
   const cluster::Replicas replicas = view->replicas(arc.arc, arc.n);
-  if (view->bucket(key->bucket).generation != key->generation || !replicas.contains(with_.self))
+  const bool may_be_seeded = view->target() && view->is_assigned(with_.self, arc.arc, arc.n);
+  if (view->bucket(key->bucket).generation != key->generation ||
+      (!replicas.contains(with_.self) && !may_be_seeded))
     co_return gaps.remove(db_, gap);
   // A replica that is being filled gets the archives of its sources after their keys.
   if (std::ranges::count(replicas.reads, with_.self) == 0 || with_.reader.rebuilding().covers(arc))

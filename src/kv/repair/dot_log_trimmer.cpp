@@ -87,6 +87,7 @@ Task<void> DotLogTrimmer::retire_journal() {
   for (const unsigned family : arcs_.view()->families())
     watched[family] = arcs_.view()->watches(family);
   DotJournal::Obsolete obsolete = [&](ArcId arc, const DotSet& dots) {
+    if (parts_.home.state().is_seed_source(arc)) return DotSet();
     const OwnedArc* const owned = arcs_.find(arc);
     return owned == nullptr || watched[arc.n] ? DotSet()
                                               : owned->ledger.common(dots, owned->others);
@@ -134,6 +135,7 @@ Task<Status> DotLogTrimmer::keep_log(ArcId arc) {
   // Their rows may still come, and would then be neither counted nor trimmed.
   kept.subtract(parts_.home.committer().journal().held(arc));
   DotSet everywhere = ledger.common(kept, owned.others);
+  if (parts_.home.state().is_seed_source(arc)) everywhere = DotSet();
   check(mine->covers(everywhere));  // R12: entries of a stream in progress must stay
   const Status trimmed = co_await trim(arc, std::move(everywhere));
   if (!trimmed || arcs_.find(arc) == nullptr) co_return trimmed;

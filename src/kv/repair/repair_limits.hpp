@@ -43,6 +43,8 @@ struct RepairLimits {
   std::size_t chunk_keys = 512;   ///< In one chunk of a transfer, and so in one merge.
   std::size_t build_keys = 1024;  ///< Of one piece of an index build.
   std::size_t history_bytes = history_size_kept;  ///< StableWrites::kept_bytes.
+  /// Arcs of this mean size are seeded. It grows in proportion for rings of more than 256 arcs.
+  std::uint64_t seed_bytes = std::uint64_t{256} << 10;
 
   /// `grace` for the writes of another region, which may wait in the queue of the link.
   Duration remote_grace() const { return 2 * grace; }

@@ -99,6 +99,13 @@ bool HomeState::log_is_whole(ArcId arc) const {
   return cut_is_done(arc) && !owes_marks(arc) && !owes_marks(arc.parent());
 }
 
+bool HomeState::is_seed_source(ArcId id) const {
+  const auto arc = arcs.find(id);
+  if (arc == arcs.end() || !arc->second.seeded_at || parts.metadata == nullptr) return false;
+  const std::shared_ptr<const cluster::View> view = parts.metadata->view();
+  return view->target() && arc->second.seeded_at == view->changed_at(id.arc);
+}
+
 bool HomeState::cut_is_done(ArcId arc) const {
   while (arc.bits > 0 && !halved.empty()) {
     arc = arc.whole();

@@ -105,6 +105,7 @@ struct HomeState {
     std::uint64_t drops = 0;    ///< That have ended.
     ChangedKeys* watch = nullptr;
     std::optional<Epoch> handed_over;  ///< The arc's change at which an owner had all of it.
+    std::optional<Epoch> seeded_at;    ///< The same at which a future owner began to copy it.
   };
   struct KeyState {
     ArcId arc;
@@ -140,6 +141,8 @@ struct HomeState {
   /// False while a part of the arc's dot log and marks is still with an arc that was cut, or marks
   /// are with the family that it has parted from (or are here and belong to one that parted).
   bool log_is_whole(ArcId arc) const;
+  /// Whether a future owner has copied the arc from here, and will need the dot log to catch up.
+  bool is_seed_source(ArcId arc) const;
   /// False while the arc waits for the dot log and marks of an arc that was cut.
   bool cut_is_done(ArcId arc) const;
   /// True while the arc has marks of keys whose bucket has parted from it.

@@ -480,13 +480,29 @@ Task<Status> StreamMerger::remove_rows(ArcId id, engine::TableId table,
   co_return co_await committer_.queue(id, std::move(batch), UniqueFunction<void()>());
 }
 
-Task<Status> StreamMerger::finish_drop(ArcId id) {
+Task<Status> StreamMerger::finish_drop(ArcId id) { return remove_marker(id, {}, {}); }
+
+Task<Status> StreamMerger::finish_seed(ArcId id, DotSet clock, bool has_rests) {
+  ArcState& arc = state_.arcs[id];
+  check(arc.seen.empty() && arc.passed.empty());
+  engine::Batch batch;
+  batch.put(clocks_table, clock_key(id), encode_clock(clock, arc.parted));
+  UniqueFunction<void()> install([&arc, &clock] {
+    arc.seen = std::move(clock);
+    arc.clock_row = true;
+  });
+  const Status durable = co_await remove_marker(id, std::move(batch), std::move(install));
+  if (durable && has_rests) arc.unsettled = arc.new_rest = arc.grown = true;
+  co_return durable;
+}
+
+Task<Status> StreamMerger::remove_marker(ArcId id, engine::Batch batch,
+                                         UniqueFunction<void()> install) {
   if (const Status in = gate_.enter(id); !in) co_return in;
   ArcState& arc = state_.arcs[id];
   check(arc.dropping);
-  engine::Batch batch;
   batch.remove(clocks_table, drop_key(id));
-  const Status durable = co_await committer_.queue(id, std::move(batch), UniqueFunction<void()>());
+  const Status durable = co_await committer_.queue(id, std::move(batch), std::move(install));
   if (!durable) co_return durable;
   if (const Status in = gate_.enter(id); !in) co_return in;
   ++arc.drops;

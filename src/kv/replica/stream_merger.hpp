@@ -95,6 +95,12 @@ class StreamMerger {
   /// Durably removes rows of an arc that is being dropped.
   Task<Status> remove_rows(ArcId arc, engine::TableId table, std::vector<std::string> keys);
   Task<Status> finish_drop(ArcId arc);
+  /// Instead of finish_drop(), for an arc that was filled with a snapshot whose clock this is.
+  Task<Status> finish_seed(ArcId arc, DotSet clock, bool has_rests);
+  /// Later writes of this loop get larger stamps.
+  void observe(Stamp stamp) { state_.stamps.observe(stamp, parts_.clock.wall()); }
+  /// Keeps the dot log for a node that seeds the arc, until the arc changes after `epoch`.
+  void note_seeded(ArcId arc, Epoch epoch) { state_.arcs[arc].seeded_at = epoch; }
 
   /// Forgets what streams passed over as far as the clock covers it by now.
   Task<Status> settle_streams(ArcId arc);
@@ -117,6 +123,8 @@ class StreamMerger {
   Task<Status> commit_part(StreamPart part, const Holds& holds, bool others_absent);
   void install_part(ArcState& arc, PartDraft& draft);
   Task<Status> replace_passed(ArcId arc, Passed passed);
+  /// Commits `batch` together with the end of the removal marker.
+  Task<Status> remove_marker(ArcId arc, engine::Batch batch, UniqueFunction<void()> install);
   static void forget(ArcState& arc, bool clock_row);
 
   HomeState& state_;

@@ -5,6 +5,7 @@
 #include "kv/flow/committed.hpp"
 #include "kv/flow/value_throttle.hpp"
 #include "kv/storage/range_reconciler.hpp"
+#include "kv/transfer/arc_seed.hpp"
 #include "kv/transfer/archive_chunk.hpp"
 #include "kv/transfer/transfer_cost.hpp"
 #include "kv/wire/call.hpp"
@@ -146,11 +147,49 @@ Task<Result<Pulled>> ArcPull::run() {
     co_await sleep_until(parts_.clock, again);
   }
   shared_.progressed = parts_.clock.now();
-  // Not waited for long: a session that is not closed ends by itself.
+  co_await close_session();
+  co_return std::move(pulled_);
+}
+
+// Not waited for long: a session that is not closed ends by itself.
+Task<void> ArcPull::close_session() {
   const CloseOrder close{order_.arc, session_};
   order_.deadline = std::min(order_.deadline, parts_.clock.now() + 1s);
   co_await exchange(encode(close));
-  co_return std::move(pulled_);
+}
+
+Task<Status> ArcPull::fill(ArcSeed& seed) {
+  const OpenOrder order{order_.arc, order_.arc.arc_count(), order_.epoch};
+  const Result<Opened> opened = co_await ask(order);
+  if (!opened) co_return opened.error();
+  session_ = opened->session;
+  Status filled = co_await stream_seed(seed);
+  if (filled) filled = co_await copy_log(&seed);
+  if (filled && order_.check_source) filled = order_.check_source();
+  if (filled) filled = co_await seed.finish();
+  co_await close_session();
+  co_return filled;
+}
+
+Task<Status> ArcPull::stream_seed(ArcSeed& seed) {
+  const RoundOrder order{order_.arc, session_, true, {}};
+  const Result<Round> round = co_await ask(order);
+  if (!round) co_return round.error();
+  const Status begun = co_await seed.begin(round->clock);
+  if (!begun) co_return begun;
+  do {
+    Result<Chunk> chunk = co_await fetch(true, false);
+    if (!chunk) co_return chunk.error();
+    // The clock alone would not say what those objects have replaced.
+    if (!take_passed(*chunk).empty())
+      co_return Error{ErrorCode::busy, "the source has an unfinished stream of the arc"};
+    if (const Status valid = check_chunk(*chunk, arc_range(order_.arc), position_, {}); !valid)
+      co_return valid;
+    advance_to(chunk->end);
+    const Status added = co_await seed.add(std::move(*chunk));
+    if (!added) co_return added;
+  } while (!position_.empty());
+  co_return Status();
 }
 
 // Runs rounds until this replica durably covers what the source had at its fence.
@@ -397,7 +436,7 @@ Task<Result<bool>> ArcPull::reconcile(std::shared_ptr<RangeReconciler> local, Se
 }
 
 // A watch takes a dot without an entry for a trimmed one, so this precedes the stream's last merge.
-Task<Status> ArcPull::copy_log() {
+Task<Status> ArcPull::copy_log(ArcSeed* seed) {
   if (!range_streams_ || !parts_.metadata.view()->watches(order_.arc.n)) co_return Status();
   LogOrder order{order_.arc, session_, log_position_};
   for (bool more = true; more;) {
@@ -417,7 +456,9 @@ Task<Status> ArcPull::copy_log() {
       cost += entry.data_key.size() + Governor::streamed_item_cost;
       part.log.emplace_back(entry.dot, std::move(entry.data_key));
     }
-    const Status merged = co_await merge(std::move(part), nullptr, nullptr);
+    Task<Status> storing =
+        seed != nullptr ? seed->add_log(part.log) : merge(std::move(part), nullptr, nullptr);
+    const Status merged = co_await std::move(storing);
     if (!merged) co_return merged;
     log_position_ = order.after;
     if (more) co_await parts_.governor.admit(cost);
@@ -508,12 +549,15 @@ Task<Status> ArcPull::merge(StreamPart part, const Chunk* chunk, const StreamMer
   if (!merged) co_return merged;
   shared_.progressed = parts_.clock.now();
   if (chunk != nullptr) progressed_ = shared_.progressed;
-  if (!is_range) co_return merged;
-  position_ = range.end;
+  if (is_range) advance_to(range.end);
+  co_return merged;
+}
+
+void ArcPull::advance_to(std::string position) {
+  position_ = std::move(position);
   if (PullProgress* const progress = order_.progress.get())
     progress->fraction =
         std::max(progress->fraction.load(), fraction_before(order_.arc, position_));
-  co_return merged;
 }
 
 // The chunk from position_ on. The source counts as failed until the caller has checked it.

@@ -11,6 +11,7 @@
 
 namespace ouro::kv {
 
+class ArcSeed;
 class RangeReconciler;
 
 /// Whether a request that failed with `code` may succeed if it is repeated.
@@ -24,11 +25,16 @@ class ArcPull {
 
   /// Call it once.
   Task<Result<Pulled>> run();
+  /// Instead of run(): gives one snapshot of the source to `seed`, and does not resume.
+  Task<Status> fill(ArcSeed& seed);
   /// After an error: whether the source was silent, or its last response was of no use.
   bool source_failed() const { return source_failed_; }
 
  private:
   Task<Status> run_session();
+  Task<void> close_session();
+  Task<Status> stream_seed(ArcSeed& seed);
+  void advance_to(std::string position);
   bool rebuilds() const;
   bool may_defer_delta() const;
   bool needs_full_round() const;
@@ -44,7 +50,7 @@ class ArcPull {
   /// False if the range must be fetched again without a filter.
   Task<Result<bool>> take_filtered(const Chunk& chunk, const DotSet& clock);
   Task<Result<bool>> reconcile(std::shared_ptr<RangeReconciler> local, SetDigest omitted);
-  Task<Status> copy_log();
+  Task<Status> copy_log(ArcSeed* seed = nullptr);
   Task<Status> copy_archive();
 
   /// Merges `part` with those keys of `chunk` that are in its range, and advances past that range.

@@ -61,7 +61,11 @@ Status check_disk_responds(const cluster::Liveness& liveness, NodeId node) {
 
 }  // namespace
 
-Mover::Mover(Parts parts) : Worker("arc_mover", parts.control), parts_(std::move(parts)) {}
+Mover::Mover(Parts parts)
+    : Worker("arc_mover", parts.control),
+      parts_(std::move(parts)),
+      seeder_({parts_.metadata, parts_.liveness, parts_.control, parts_.self, parts_.homes,
+               parts_.seeding}) {}
 
 Task<void> Mover::close() {
   stop();
@@ -78,6 +82,20 @@ std::vector<Transfer> Mover::transfers() const {
       transfer.bytes += progress->bytes;
       transfer.fraction += progress->fraction / static_cast<double>(fetch.families.size());
     }
+    if (seeder_.has_seeded(arc)) transfer.fraction = 1;
+  }
+  const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
+  for (const auto& [arc, seed] : seeder_.running()) {
+    if (!state->change || under_way_.contains(arc)) continue;
+    const PullProgress& progress = *seed.order.progress;
+    transfers.push_back({arc,
+                         state->change->arcs[arc].session,
+                         {seed.order.source},
+                         progress.keys,
+                         progress.bytes,
+                         seed.since,
+                         {},
+                         progress.fraction});
   }
   return transfers;
 }
@@ -193,6 +211,8 @@ Task<void> Mover::fetch(ring::Arc arc, Epoch change, Epoch session) {
         under_way_[arc].problem = "waiting for this node to build its indexes";
         co_await sleep_until(parts_.control.clock(), parts_.control.clock().now() + try_again);
       }
+      under_way_[arc].problem.clear();
+      if (!closing()) co_await seeder_.prepare_report(arc, change, under_way_[arc].families);
       if (!closing()) co_await tell(arc, change, session);
       break;
     }
@@ -329,6 +349,7 @@ Task<void> Mover::drop_left() {
     const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
     if (arc.arc_count() != view->ring().arc_count() || not_taken_.contains(arc)) continue;
     if (handed_over_.contains(arc, view->changed_at(arc.arc))) continue;
+    if (seeder_.running().contains(arc.arc) || seeder_.has_seeded(arc.arc)) continue;
     if (!view->replicas(arc.arc, arc.n).contains(parts_.self)) co_await let_go(view, arc);
   }
   if (!closing()) {

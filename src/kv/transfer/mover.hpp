@@ -13,6 +13,7 @@
 #include "kv/storage/rebuild_gate.hpp"
 #include "kv/transfer/drop_queue.hpp"
 #include "kv/transfer/old_owners.hpp"
+#include "kv/transfer/seeder.hpp"
 #include "kv/transfer/transfer_homes.hpp"
 #include "runtime/worker.hpp"
 #include "runtime/world.hpp"
@@ -54,12 +55,13 @@ class Mover final : public Worker {
     RebuildGate& gate;
     /// Whether this node has built all indexes for these tokens.
     std::function<Task<bool>(TokenRange)> is_indexed;
+    SeederOptions seeding;
   };
   explicit Mover(Parts parts);
 
   Task<void> close() override;
 
-  /// The arcs that this node fetches now.
+  /// The arcs that this node fetches or seeds now.
   std::vector<Transfer> transfers() const;
 
  private:
@@ -94,6 +96,7 @@ class Mover final : public Worker {
   bool will_hand_over_more(const std::vector<ArcId>& held) const;
 
   Parts parts_;
+  Seeder seeder_;
   std::map<ring::Arc, Fetch> under_way_;
   DropQueue handed_over_;
   /// Sessions of arcs that another witness sees to, and since when.

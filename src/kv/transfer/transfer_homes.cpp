@@ -9,6 +9,10 @@ Task<Result<Pulled>> TransferHomes::pull(PullOrder order, bool* source_failed) {
   return homes_.at_home(arc, at(arc).receiver->pull(order, source_failed));
 }
 
+Task<Status> TransferHomes::seed(const PullOrder& order) {
+  return homes_.at_home(order.arc, at(order.arc).receiver->seed(order));
+}
+
 Task<void> TransferHomes::add_to(DropBatch& batch, ArcId arc) {
   return batch.add(arc, {at(arc).receiver, homes_.home(arc).loop});
 }

@@ -28,6 +28,8 @@ class TransferHomes {
 
   /// TransferReceiver::pull(), run on the arc's home loop.
   Task<Result<Pulled>> pull(PullOrder order, bool* source_failed = nullptr);
+  /// The same for TransferReceiver::seed().
+  Task<Status> seed(const PullOrder& order);
   /// DropBatch::add() with the arc's home.
   Task<void> add_to(DropBatch& batch, ArcId arc);
   /// kv::hand_over(), run on the arc's home loop.

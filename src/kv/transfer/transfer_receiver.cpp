@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "kv/transfer/arc_pull.hpp"
+#include "kv/transfer/arc_seed.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -43,6 +44,20 @@ Task<Result<Pulled>> TransferReceiver::pull(PullOrder order, bool* source_failed
   // R13: on the word of this result, the source may drop its copy.
   check(!pulled || pulled->stream_needed || pulled->clock.covers(pulled->fence_clock));
   co_return pulled;
+}
+
+Task<Status> TransferReceiver::seed(PullOrder order) {
+  const ArcId arc = order.arc;
+  if (const Status claimed = claim(arc); !claimed) co_return claimed;
+  ArcSeed copy(parts_, arc, order.epoch);
+  ArcPull running(parts_, state_, std::move(order));
+  const Status seeded = co_await running.fill(copy);
+  under_way_.erase(arc);
+  if (seeded) co_return seeded;
+  copy.abandon();
+  // If this fails, the marker stays, and the loop's upkeep tries again and reports why.
+  if (parts_.home.state().dropping(arc)) static_cast<void>(co_await drop(arc));
+  co_return seeded;
 }
 
 Task<void> TransferReceiver::end() {

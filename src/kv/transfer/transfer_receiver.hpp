@@ -98,6 +98,10 @@ class TransferReceiver {
   /// another one may do better.
   Task<Result<Pulled>> pull(PullOrder order, bool* source_failed = nullptr);
 
+  /// Copies one snapshot of the source as an ArcSeed, or after an error leaves nothing of it. Error
+  /// exists if this node has data in the arc's token range, invalid_argument if it may get writes.
+  Task<Status> seed(PullOrder order);
+
   /// Cuts off what is under way, for the node ends.
   Task<void> end();
 

@@ -120,6 +120,10 @@ Task<Result<Opened>> TransferSource::open(NodeId from, OpenOrder order) {
     sessions_.erase(id);
     co_return clock.error();
   }
+  if (const auto view = parts_.metadata.view();
+      view->target() && view->is_assigned(from, order.arc.arc, order.arc.n) &&
+      !view->replicas(order.arc.arc, order.arc.n).contains(from))
+    parts_.home.streams().note_seeded(order.arc, order.epoch);
   Opened opened{id, std::move(*clock)};
   if (parts_.metadata.view()->supports(Feature::range_streams))
     opened.record = record_beyond(order.arc, record, opened.clock);

@@ -1,0 +1,51 @@
+// Stores a copy of an arc that gets no writes here yet, so that nothing needs merging
+// (docs/internals/seeding.md).
+#pragma once
+
+#include "kv/transfer/transfer_receiver.hpp"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ouro::kv {
+
+class SeedLoader;
+
+/// For use on the arc's home loop, while the receiver has claimed the arc. Borrows its parts. From
+/// begin() to finish() the arc has a removal marker, so whatever interrupts the seed removes it.
+class ArcSeed {
+ public:
+  /// `epoch` is the arc's last change.
+  ArcSeed(const TransferReceiver::Parts& parts, ArcId arc, Epoch epoch)
+      : parts_(parts), arc_(arc), epoch_(epoch) {}
+
+  /// `clock` is that of the source's snapshot. Error exists if this node has anything in the arc's
+  /// token range, which could be the only copy of a write.
+  Task<Status> begin(DotSet clock);
+  /// Each chunk of a full round, in order.
+  Task<Status> add(Chunk chunk);
+  /// Entries of the source's dot log.
+  Task<Status> add_log(const std::vector<std::pair<Dot, std::string>>& entries);
+  /// Replaces the marker with the clock.
+  Task<Status> finish();
+  /// After an error: has the lane remove the files that were not installed.
+  void abandon();
+
+ private:
+  Status check_undisturbed() const;
+  Task<Status> commit(engine::Batch batch);
+
+  const TransferReceiver::Parts& parts_;
+  const ArcId arc_;
+  const Epoch epoch_;
+  DotSet clock_;
+  std::shared_ptr<SeedLoader> loader_;
+  std::shared_ptr<const IndexSet> indexes_;  // at begin()
+  std::uint64_t quarantined_files_ = 0;      // at begin()
+  bool has_rests_ = false;
+};
+
+}  // namespace ouro::kv

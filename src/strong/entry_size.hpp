@@ -7,8 +7,11 @@
 
 namespace ouro::strong {
 
-/// write_size_max with the queue rows of a split, which repeat the keys of the changes. A
-/// transaction cannot be refused for them: the copy may begin after it was decided.
-constexpr std::size_t queued_write_size_max = 2 * write_size_max;
+/// Of the old rows that one write adds to the change log.
+constexpr std::size_t replaced_size_max = std::size_t{16} << 20;
+
+/// write_size_max with what a shard adds after a transaction is decided: the queue rows of a split,
+/// which repeat the keys of the changes, and the new and old rows of the change log.
+constexpr std::size_t queued_write_size_max = 3 * write_size_max + replaced_size_max;
 
 }  // namespace ouro::strong

@@ -42,7 +42,7 @@ using Ticket = std::uint64_t;
 
 /// Of the changes in one write(), counting 16 bytes extra for each.
 constexpr std::size_t write_size_max = std::size_t{10} << 20;
-/// Of a request to a leader, and of its response.
+/// Of a request to a leader, and of its response apart from old values.
 constexpr std::size_t call_size_max = std::size_t{16} << 20;
 
 struct RowChange {
@@ -188,6 +188,7 @@ class ShardMachine {
   virtual std::uint64_t prepared() const = 0;
   virtual SplitStage split_stage() const { return SplitStage::none; }
   virtual bool is_split_stalled() const { return false; }
+  virtual ShardHistory history() const { return {}; }
 };
 
 /// Must not return null. Called on any data loop. The leadership outlives the machine. The machine

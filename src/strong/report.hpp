@@ -3,6 +3,7 @@
 
 #include "base/node_id.hpp"
 #include "runtime/clock.hpp"
+#include "strong/history.hpp"
 #include "strong/split_stage.hpp"
 
 #include <cstdint>
@@ -56,6 +57,7 @@ struct ReplicaReport {
   bool incomplete = false;                        ///< Has lost rows, and waits for a snapshot.
   bool corrupt_values = false;                    ///< Has values that it could not repair.
   bool split_stalled = false;                     ///< On the leader.
+  ShardHistory history{};                         ///< On the leader.
 };
 
 /// Counted since the process started.

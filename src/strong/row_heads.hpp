@@ -9,7 +9,8 @@
 
 namespace ouro::strong {
 
-/// For engine::TableSpec::split. Nothing for other kinds of row.
+/// For engine::TableSpec::split. Nothing unless the row is that of a key, or its copy in the change
+/// log.
 std::optional<engine::ValueSplit> split_key_row(std::string_view key, std::string_view row);
 
 /// Whether `bytes` is a head, and not the row itself. The two can have the same size.

@@ -32,6 +32,7 @@ struct StreamSpan {
   std::uint64_t first = 0;
   Stamp opened = 0;
   std::optional<std::uint64_t> end{};  ///< Exclusive. Set by a split, or by the stream's end.
+  StreamPosition retained{};  ///< Right after the last record that was dropped, if any was.
 };
 
 /// Response: StreamPage. Fails with cursor_too_old if a record at or after `from` was dropped, or

@@ -452,6 +452,7 @@ ReplicaReport Replica::report() const {
     report.prepared = term->machine().prepared();
     report.split = term->machine().split_stage();
     report.split_stalled = term->machine().is_split_stalled();
+    report.history = term->machine().history();
   }
   return report;
 }

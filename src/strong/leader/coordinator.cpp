@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "cluster/state/view.hpp"
+#include "strong/entry_size.hpp"
 #include "strong/model/commit.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/index/claims.hpp"
@@ -18,6 +19,12 @@ constexpr Duration abort_timeout = std::chrono::seconds(2);
 constexpr unsigned replans_max = 2;
 /// A call can report its timeout slightly before the deadline.
 constexpr Duration timeout_slack = std::chrono::milliseconds(25);
+
+Failure too_much_replaced() {
+  return {FailureCode::txn_too_large, "the transaction replaces or deletes more than " +
+                                          std::to_string(replaced_size_max) +
+                                          " bytes in one shard, which keeps old values; split it"};
+}
 
 }  // namespace
 
@@ -48,7 +55,8 @@ void Coordinator::admit(Attempt attempt) {
         return term_.calls.respond(call, *failure);
       attempt.seen = seen->ticket;
       attempt.reads.push_back(std::move(seen->read));
-      if ((term_.shard() == 0 || leases_of(attempt).empty()) && costly_tests_of(attempt).empty())
+      if ((term_.shard() == 0 || leases_of(attempt).empty()) && costly_tests_of(attempt).empty() &&
+          try_read_old_rows(attempt))
         return decide(std::move(attempt));
       attempt.reads.clear();
     }
@@ -185,7 +193,7 @@ void Coordinator::await_pass(Attempt& attempt) {
 void Coordinator::check_leases(const UniqueId& id) {
   Attempt& attempt = running_.at(id);
   std::vector<Revision> leases = leases_of(attempt);
-  if (term_.shard() == 0 || leases.empty()) return decide(take(id));
+  if (term_.shard() == 0 || leases.empty()) return read_old_rows(id);
   ask_for_leases(attempt, std::move(leases));
 }
 
@@ -199,9 +207,38 @@ void Coordinator::ask_for_leases(Attempt& attempt, std::vector<Revision> leases)
     auto* const ended = std::get_if<EndedLeases>(&response);
     if (ended == nullptr) return fail(take(id), participant_failure(0, std::move(response)));
     running_.at(id).ended = std::move(*ended);
-    decide(take(id));
+    read_old_rows(id);
   };
   term_.effects.send(0, EndedCall{std::move(leases)}, attempt.call.deadline, std::move(answered));
+}
+
+void Coordinator::read_old_rows(const UniqueId& id) {
+  if (!term_.journal.change_log().reads_old_rows()) return decide(take(id));
+  const Attempt& attempt = running_.at(id);
+  term_.old_rows.read(writable_keys(attempt.plan.shards[0].reads, attempt.reads[0]),
+                      [this, id](OldRows old) {
+                        running_.at(id).old = std::move(old);
+                        decide(take(id));
+                      });
+}
+
+bool Coordinator::try_read_old_rows(Attempt& attempt) const {
+  if (!term_.journal.change_log().reads_old_rows()) return true;
+  OldRows old;
+  if (!term_.old_rows.try_read(writable_keys(attempt.plan.shards[0].reads), old)) return false;
+  attempt.old = std::move(old);
+  return true;
+}
+
+bool Coordinator::replaces_too_much(const Attempt& attempt, const Evaluation& evaluation) const {
+  const ChangeLog& log = term_.journal.change_log();
+  if (!log.reads_old_rows()) return false;
+  const std::vector<Part>& parts = evaluation.parts;
+  for (std::size_t at = 1; at < parts.size(); ++at)
+    if (log.old_size(parts[at], attempt.plan.shards[at].reads, attempt.reads[at]) >
+        replaced_size_max)
+      return true;
+  return attempt.old.overflowed() && !parts[0].writes.empty();
 }
 
 void Coordinator::prepare_round(Attempt& attempt) {
@@ -279,6 +316,7 @@ void Coordinator::decide(Attempt attempt) {
     return fail(std::move(attempt), *failure);
   if (evaluation.full_lease != 0 && !attempt.pruned)
     return prune_and_retry(std::move(attempt), evaluation.full_lease);
+  if (replaces_too_much(attempt, evaluation)) return fail(std::move(attempt), too_much_replaced());
 
   if (evaluation.has_effect()) {
     const Ticket ticket = log_decision(attempt, evaluation);
@@ -328,14 +366,21 @@ Ticket Coordinator::log_decision(const Attempt& attempt, Evaluation& evaluation)
   for (const Attachment& removed : evaluation.detached)
     term_.leases.detach(removed.lease, removed.key, changes);
   std::vector<Part>& parts = evaluation.parts;
-  if (parts.size() == 1) return term_.journal.write(std::move(parts[0]), std::move(changes));
+  if (parts.size() == 1)
+    return term_.journal.write(std::move(parts[0]), attempt.old, std::move(changes));
 
+  const Stamp prepared = std::ranges::max_element(attempt.reads, {}, &ShardRead::stamp)->stamp;
+  const Stamp stamp = term_.journal.next_stamp(prepared);
+  for (Part& part : parts) {
+    part.stamp = stamp;
+    part.home = term_.shard();
+  }
   const UniqueId& id = attempt.id;
   DecisionRow decision{id};
   decision.parts.assign(std::make_move_iterator(parts.begin() + 1),
                         std::make_move_iterator(parts.end()));
   changes.push_back(put_row(row_key(RowKind::decision, to_bytes(id)), decision));
-  const Ticket ticket = term_.journal.write(std::move(parts[0]), std::move(changes));
+  const Ticket ticket = term_.journal.write(std::move(parts[0]), attempt.old, std::move(changes));
   delivery_.add(std::move(decision), ticket, attempt.pass.value_or(0));
   return ticket;
 }

@@ -56,6 +56,7 @@ class Coordinator {
     Ticket seen = 0;
     EndedLeases ended{};
     TestedConditions tested{};
+    OldRows old{};  // of home's keys
   };
 
   void admit(Attempt attempt);
@@ -75,6 +76,11 @@ class Coordinator {
   /// Those of the rows, on which the outcome depends.
   std::vector<Revision> leases_of(const Attempt& attempt) const;
   void ask_for_leases(Attempt& attempt, std::vector<Revision> leases);
+  /// The last step before decide(), with holds and without them.
+  void read_old_rows(const UniqueId& id);
+  bool try_read_old_rows(Attempt& attempt) const;
+  /// Home checks this for all shards, because none can reject its part after the decision.
+  bool replaces_too_much(const Attempt& attempt, const Evaluation& evaluation) const;
   Attempt take(const UniqueId& id);
   void fail(Attempt attempt, const Failure& failure);
   void decide(Attempt attempt);

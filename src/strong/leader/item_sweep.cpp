@@ -14,6 +14,8 @@ namespace ouro::strong {
 namespace {
 
 constexpr std::size_t swept_items_max = 256;
+/// Of the old rows that a step logs. The item that exceeds it is the last.
+constexpr std::size_t swept_old_bytes_max = std::size_t{2} << 20;
 /// Approximates what deleting an item costs in addition to its key.
 constexpr std::size_t swept_item_overhead = 64;
 /// Requests for the other items of the step queue behind its holds.
@@ -95,23 +97,43 @@ class SweepStep : public std::enable_shared_from_this<SweepStep> {
 
   void read(WritePause::Pass pass) {
     term_.reader.read(reads_, [self = shared_from_this(), pass](Result<SeenRows> seen) {
-      self->term_.holds.release(self->hold_);  // its waiters run only after this has returned
-      self->term_.pause.release(pass);
-      if (!seen || !self->sweep_.is_wanted()) return self->fail();
-      self->remove(seen->read);
-      self->finish();
+      if (seen) return self->remove(self->deletions(seen->read), pass);
+      self->release(pass);
+      self->fail();
     });
   }
 
-  void remove(const ShardRead& read) {
+  Part deletions(const ShardRead& read) {
     Part part;
-    for (std::size_t at = 0; at < reads_.keys.size(); ++at) {
+    std::size_t old_bytes = 0, at = 0;
+    for (; at < reads_.keys.size() && old_bytes < swept_old_bytes_max; ++at) {
       const std::string& key = reads_.keys[at].key;
       const KeyRow& item = read.keys[at].row;
-      if (item.etag != 0 && has_row(read, key)) part.writes.push_back({key, {}, 0, item.expires});
+      if (item.etag == 0 || !has_row(read, key)) continue;
+      part.writes.push_back({key, {}, 0, item.expires, sweep_.cause});
+      old_bytes += term_.journal.change_log().old_size(key, read.keys[at]);
     }
-    if (!delete_index_rows(read, part)) found_.resume = sweep_.rows.start;
-    if (part.has_effect()) term_.journal.write(std::move(part));
+    if (!delete_index_rows(read, part) || at < reads_.keys.size())
+      found_.resume = sweep_.rows.start;
+    return part;
+  }
+
+  void remove(Part part, WritePause::Pass pass) {
+    std::vector<std::string> keys = part.written_keys();
+    auto log = [self = shared_from_this(), pass,
+                removed = std::move(part)](const OldRows& old) mutable {
+      self->release(pass);
+      if (!self->sweep_.is_wanted() || old.overflowed()) return self->fail();
+      if (removed.has_effect()) self->term_.journal.write(std::move(removed), old);
+      self->found_.bytes += old.bytes;
+      self->finish();
+    };
+    term_.old_rows.read(std::move(keys), std::move(log));
+  }
+
+  void release(WritePause::Pass pass) {
+    term_.holds.release(hold_);  // its waiters run only after the caller has returned
+    term_.pause.release(pass);
   }
 
   [[nodiscard]] bool has_row(const ShardRead& read, const std::string& key) const {

@@ -14,6 +14,7 @@ struct ItemSweep {
   engine::Range rows{};
   /// Asked right before the deletions are logged.
   std::function<bool()> is_wanted{};
+  ChangeCause cause = ChangeCause::expiry;
 };
 
 struct SweptItems {

@@ -26,19 +26,20 @@ void Journal::start(StateRow stored) {
   state_.revision = std::max(stored.revision, first_revision(facts.era));
   clock_.start(stored, facts, host_.now());
   observe_time();
-  applied_position_ = stored.position;
-  if (stored.position == 0) alarms_.events = no_expiry;
   if (stored.value_bytes == 0) alarms_.values = no_expiry;
   if (stored.recovered_era < facts.recovered_era) {
     state_.recovered_era = facts.recovered_era;
     state_.purging = true;
+    state_.log.horizon = state_.log.epoch = 0;  // changes may be lost, so history begins again
   }
+  // The resolved stamp is unknown until the prepares are restored.
+  applied_head_ = {change_log_.head().position};
 }
 
 void Journal::inherit(const StateRow& parent) {
   check(state_.position == 0);
   state_ = parent;
-  state_.position = state_.value_bytes = 0;
+  change_log_.begin_child();
   state_.revision = std::max(parent.revision, first_revision(host_.facts().era));
   clock_.inherit(parent, host_.facts(), host_.now(), host_.served());
 }
@@ -49,14 +50,47 @@ StateRow Journal::current_state() const {
   return state;
 }
 
-RowChange Journal::next_marker(std::uint32_t child) {
-  const EventRow marker{time(), {KeyEvent{"", child}}};
-  alarms_.events = std::min(alarms_.events, marker.time + event_retention_ms);
-  return put_row(row_key(RowKind::events, ++state_.position), marker);
+RowChanges Journal::next_marker(std::uint32_t child, std::uint32_t depth) {
+  next_stamp();
+  stamp_state();
+  RowChanges changes;
+  change_log_.append_marker(child, depth, changes);
+  return changes;
 }
 
 void Journal::observe_time() {
-  if (extended() && clock_.observe(host_.now(), host_.served(), host_.wall())) anchor_moved_ = true;
+  if (!extended()) return;
+  wall_ = host_.wall();
+  if (clock_.observe(host_.now(), host_.served(), wall_)) anchor_moved_ = true;
+}
+
+void Journal::follow_properties() {
+  const cluster::BucketProperties& bucket = host_.properties();
+  if (change_log_.follows(bucket) || host_.epoch() < state_.log.epoch ||
+      !supports(host_.feature_level(), Feature::history))
+    return;
+  change_log_.follow(bucket, host_.epoch(), host_.wall());
+  write(RowChanges());
+}
+
+void Journal::check_clock() {
+  if (!change_log_.needs_reset(wall_, host_.now())) return;
+  stamp_state();
+  RowChanges changes;
+  change_log_.reset(wall_, changes);
+  log(std::move(changes));
+}
+
+Stamp Journal::next_stamp(Stamp floor) {
+  if (floor == 0 && !change_log_.is_stamped()) return 0;
+  observe_time();
+  check_clock();
+  return change_log_.tick(wall_, floor);
+}
+
+void Journal::trim(const Trim& trim) {
+  RowChanges changes = apply_trim(trim, state_.log, change_log_.streams());
+  if (!trim.rows.empty()) write(std::move(changes));
 }
 
 void Journal::watch() {
@@ -64,6 +98,7 @@ void Journal::watch() {
   if (state_.watched || (!extended() && host_.properties().watch)) return;
   state_.watched = true;
   write(RowChanges());
+  follow_properties();
 }
 
 void Journal::delete_values(RowChanges changes, std::uint64_t bytes) {
@@ -100,6 +135,11 @@ std::optional<Failure> Journal::check_writable(bool grows) const {
 
 bool Journal::congested() const { return pending_bytes_ > unapplied_bytes_max; }
 
+bool Journal::is_disk_full() const {
+  const Status writable = host_.writable();
+  return !writable && writable.error().code == ErrorCode::no_space;
+}
+
 void Journal::stamp_state() {
   observe_time();
   const ShardTime time = state_.time, key_time = time + state_.anchor.downtime;
@@ -113,21 +153,29 @@ Ticket Journal::write(RowChanges changes) {
   return log(std::move(changes));
 }
 
-Ticket Journal::write(Part part, RowChanges changes) {
+Ticket Journal::write(Part part, const OldRows& old, RowChanges changes) {
   stamp_state();
   check(part.revision <= state_.revision);
-  const CommitTerms terms{state_.watched || host_.properties().watch, clock_.anchored(),
+  if (part.stamp == 0 && change_log_.is_stamped()) {
+    part.stamp = change_log_.tick(wall_);
+    part.home = host_.facts().shard;
+  }
+  const bool watched = state_.watched || state_.log.horizon != 0 || host_.properties().watch;
+  const CommitTerms terms{watched && part.stamp == 0, clock_.anchored(),
                           state_.time + state_.anchor.downtime + clock_.lead(),
                           limits().receipt_ms};
-  changes.reserve(changes.size() + part.writes.size() + part.rows.size() + 2);
-  append_part(std::move(part), terms, state_, alarms_, changes);
+  changes.reserve(changes.size() + (watched ? 2 : 1) * part.writes.size() + part.rows.size() + 2);
+  append_part(part, terms, state_, alarms_, changes);
+  if (part.stamp != 0)
+    change_log_.append(std::move(part), old, {watched, wall_.latest - 1000 * terms.ttl_start},
+                       changes);
   return log(std::move(changes));
 }
 
 Ticket Journal::log(RowChanges changes) {
   if (amend_) amend_(changes);
   changes.push_back(put_row(row_key(RowKind::state), state_));
-  PendingWrite pending{.ticket = ++last_, .position = state_.position};
+  PendingWrite pending{.ticket = ++last_, .head = change_log_.head()};
   for (const RowChange& change : changes) {
     pending.bytes +=
         pending_row_overhead + change.key.size() + (change.value ? change.value->size() : 0);
@@ -184,8 +232,8 @@ void Journal::applied(Ticket ticket) {
       if (row->second.ticket == done.ticket) overlay_.erase(row);
     pending_bytes_ -= done.bytes;
     memory_.release(pending_row_copies * done.bytes);
-    check(done.position >= applied_position_);
-    applied_position_ = done.position;
+    check(done.head.position.count >= applied_head_.position.count);
+    applied_head_ = done.head;
     writes_.pop_front();
   }
   release(apply_waiters_, ticket);

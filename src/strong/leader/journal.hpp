@@ -5,6 +5,8 @@
 #include "strong/leader/effects.hpp"
 #include "strong/leader_memory.hpp"
 #include "strong/model/commit.hpp"
+#include "strong/model/log/change_log.hpp"
+#include "strong/model/log/retention.hpp"
 #include "strong/model/rows.hpp"
 #include "strong/model/shard_clock.hpp"
 #include "strong/model/txn_limits.hpp"
@@ -38,8 +40,8 @@ class Journal {
   StateRow current_state() const;
   /// `amend` may add changes to every write, unless it is empty.
   void set_amender(std::function<void(RowChanges&)> amend) { amend_ = std::move(amend); }
-  /// The event that leads watches to `child`. It must be in the next write.
-  RowChange next_marker(std::uint32_t child);
+  /// The rows that lead watches and streams to `child`. They must be in the next write.
+  RowChanges next_marker(std::uint32_t child, std::uint32_t depth);
 
   /// Whether the formats and calls of feature level 3 may be used.
   bool extended() const {
@@ -50,7 +52,7 @@ class Journal {
   /// Serving time.
   ShardTime time() const { return clock_.serving_time(host_.served()); }
   /// The serving time of the last write.
-  ShardTime stamp() const { return state_.time; }
+  ShardTime logged_time() const { return state_.time; }
   ShardTime key_time() const { return clock_.key_time(host_.now(), host_.served()); }
   /// See ShardClock.
   ShardTime lead() const { return clock_.lead(); }
@@ -67,8 +69,20 @@ class Journal {
   /// Logs the deletion of ValueRows of that size.
   void delete_values(RowChanges changes, std::uint64_t bytes);
   /// Including pending writes.
-  FeedPosition position() const { return {state_.recovered_era, state_.position}; }
-  std::uint64_t applied_position() const { return applied_position_; }
+  FeedPosition position() const { return head().position; }
+  const LogHead& head() const { return writes_.empty() ? applied_head_ : writes_.back().head; }
+  const LogHead& applied_head() const { return applied_head_; }
+  ChangeLog& change_log() { return change_log_; }
+  /// Logs the properties that govern the change log, if they have changed.
+  void follow_properties();
+  /// Logs a reset of the change log's clock, if one is due.
+  void check_clock();
+  /// Ticks above `floor`. Like a revision, it is durable with the next write. 0 if the floor is,
+  /// and the shard has never needed a stamp.
+  Stamp next_stamp(Stamp floor = 0);
+  void trim(const Trim& trim);
+  ShardHistory history() const { return history_of(state_, time(), host_.wall()); }
+
   Alarms& alarms() { return alarms_; }
   bool purging() const { return state_.purging; }
   void finish_purge();
@@ -79,11 +93,12 @@ class Journal {
   /// more than delete.
   std::optional<Failure> check_writable(bool grows) const;
   bool congested() const;
+  bool is_disk_full() const;
   const TxnLimits& limits() const { return limits_of(host_.properties()); }
 
   Ticket write(RowChanges changes);
-  /// Logs the part atomically with `changes`.
-  Ticket write(Part part, RowChanges changes = {});
+  /// Logs the part atomically with `changes`. `old` is from an OldRowReader.
+  Ticket write(Part part, const OldRows& old, RowChanges changes = {});
   Ticket last() const { return last_; }
   bool all_committed() const { return committed_ >= last_; }
 
@@ -106,7 +121,7 @@ class Journal {
   struct PendingWrite {
     Ticket ticket = 0;
     std::size_t bytes = 0;
-    std::uint64_t position = 0;
+    LogHead head{};
     std::vector<Overlay::iterator> rows{};
   };
 
@@ -119,13 +134,15 @@ class Journal {
   LeaderMemory& memory_;
   StateRow state_;
   ShardClock clock_;
+  WallReading wall_;  // at the last observe_time()
+  ChangeLog change_log_{state_};
   bool anchor_moved_ = false;
   Alarms alarms_;
   std::function<void(RowChanges&)> amend_;
 
   Ticket last_ = 0;
   Ticket committed_ = 0;
-  std::uint64_t applied_position_ = 0;
+  LogHead applied_head_;
   Overlay overlay_;
   std::deque<PendingWrite> writes_;
   std::size_t pending_bytes_ = 0;

@@ -35,25 +35,31 @@ void KeyRemover::remove_if_due(std::string key) {
 void KeyRemover::remove(const std::shared_ptr<Removal>& removal) {
   pins_.preserve(writable_keys(removal->reads), [this, removal] {
     reader_.read(removal->reads, [this, removal](Result<SeenRows> seen) {
-      --pending_;
-      holds_.release(removal->hold);
-      if (removal->pass) pause_.release(*removal->pass);
-      if (seen)
-        finish(removal->reads.keys[0].key, seen->read);
-      else
-        failed_ = true;
+      if (seen) return finish(removal, seen->read);
+      release(*removal);
+      failed_ = true;
     });
   });
 }
 
-void KeyRemover::finish(const std::string& key, const ShardRead& read) {
+void KeyRemover::finish(const std::shared_ptr<Removal>& removal, const ShardRead& read) {
+  const std::string& key = removal->reads.keys[0].key;
   const KeyRow& row = read.keys[0].row;
   const bool lost = row.lease != 0 && row.lease < first_revision(journal_.position().recovered_era);
-  if (!lost && !is_overdue(row.expires, journal_.key_time())) return;
+  if (!lost && !is_overdue(row.expires, journal_.key_time())) return release(*removal);
   Part part;
-  part.writes.push_back({key, {}, 0, row.expires});
+  part.writes.push_back({key, {}, 0, row.expires, lost ? ChangeCause::lease : ChangeCause::expiry});
   delete_index_rows(read, part);
-  journal_.write(std::move(part));
+  old_rows_.read({key}, [this, removal, deletion = std::move(part)](const OldRows& old) mutable {
+    release(*removal);
+    journal_.write(std::move(deletion), old);
+  });
+}
+
+void KeyRemover::release(const Removal& removal) {
+  --pending_;
+  holds_.release(removal.hold);
+  if (removal.pass) pause_.release(*removal.pass);
 }
 
 std::optional<Failure> KeyRemover::check_overdue(CallHandle call, const ReadSet& reads,

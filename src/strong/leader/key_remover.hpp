@@ -6,6 +6,7 @@
 #include "strong/leader/cut/write_pause.hpp"
 #include "strong/leader/hold_queue.hpp"
 #include "strong/leader/key_reader.hpp"
+#include "strong/leader/log/old_row_reader.hpp"
 
 #include <cstddef>
 #include <memory>
@@ -27,6 +28,7 @@ class KeyRemover {
     const Ownership& ownership;
     WritePause& pause;
     LoggedPins& pins;
+    OldRowReader& old_rows;
   };
 
   explicit KeyRemover(const Parts& parts)
@@ -35,7 +37,8 @@ class KeyRemover {
         reader_(parts.reader),
         ownership_(parts.ownership),
         pause_(parts.pause),
-        pins_(parts.pins) {}
+        pins_(parts.pins),
+        old_rows_(parts.old_rows) {}
 
   /// Queues for the key's hold at once, ahead of all later requests. Then deletes the key if it is
   /// still expired, or of a lease that a recovery has ended.
@@ -57,7 +60,8 @@ class KeyRemover {
 
   /// Once it has both its hold and its pass.
   void remove(const std::shared_ptr<Removal>& removal);
-  void finish(const std::string& key, const ShardRead& read);
+  void finish(const std::shared_ptr<Removal>& removal, const ShardRead& read);
+  void release(const Removal& removal);
 
   Journal& journal_;
   HoldQueue& holds_;
@@ -65,6 +69,7 @@ class KeyRemover {
   const Ownership& ownership_;
   WritePause& pause_;
   LoggedPins& pins_;
+  OldRowReader& old_rows_;
   std::size_t pending_ = 0;
   std::size_t blocked_ = 0;
   bool failed_ = false;

@@ -5,12 +5,14 @@
 #include "strong/leader/cut/cut_coordinator.hpp"
 #include "strong/leader/cut/cut_server.hpp"
 #include "strong/leader/delivery.hpp"
-#include "strong/leader/event_server.hpp"
 #include "strong/leader/index/claim_search.hpp"
 #include "strong/leader/index/indexer.hpp"
 #include "strong/leader/intake.hpp"
 #include "strong/leader/inventory_server.hpp"
 #include "strong/leader/lease_server.hpp"
+#include "strong/leader/log/event_server.hpp"
+#include "strong/leader/log/log_trimmer.hpp"
+#include "strong/leader/log/stream_server.hpp"
 #include "strong/leader/mover.hpp"
 #include "strong/leader/page_server.hpp"
 #include "strong/leader/participant.hpp"
@@ -67,7 +69,7 @@ bool is_routed(const ShardRequest& request) {
   if (const auto* const poll = std::get_if<PollCall>(&request)) return !poll->after;
   return !is_any_of<IntakeCall, ResolveCall, InquireCall, ReleaseCall, UnpinCall, GrantCall,
                     LeaseCall, AcquireCall, AwaitCall, UnlockCall, LocksCall, EndedCall, Reserve,
-                    PinCall, ResumeCall, InventoryCall>(request);
+                    PinCall, ResumeCall, InventoryCall, StreamCall>(request);
 }
 
 RequestClass class_of(const ShardRequest& request) {
@@ -131,9 +133,9 @@ class LeaderMachine final : public ShardMachine {
   }
 
   void applied(Ticket ticket) override {
-    const std::uint64_t position = term_.journal.applied_position();
+    const std::uint64_t position = term_.journal.applied_head().position.count;
     term_.journal.applied(ticket);
-    if (term_.journal.applied_position() != position) events_.update(term_.host.now());
+    if (term_.journal.applied_head().position.count != position) events_.update(term_.host.now());
     settle();
   }
 
@@ -144,6 +146,9 @@ class LeaderMachine final : public ShardMachine {
       return intake_.tick();
     }
     term_.journal.observe_time();
+    term_.journal.follow_properties();
+    term_.journal.check_clock();
+    term_.old_rows.tick();
     mover_.tick();
     leases_.tick(now);
     term_.holds.tick(now);
@@ -160,6 +165,7 @@ class LeaderMachine final : public ShardMachine {
     tables_.tick();
     log_time();
     sweeper_.tick();
+    trimmer_.tick();
     term_.effects.drain();
   }
 
@@ -171,6 +177,9 @@ class LeaderMachine final : public ShardMachine {
 
   std::uint64_t prepared() const override { return participant_.prepared(); }
   bool is_split_stalled() const override { return mover_.is_stalled(); }
+  ShardHistory history() const override {
+    return loaded_ ? term_.journal.history() : ShardHistory();
+  }
   SplitStage split_stage() const override {
     if (loaded_) return mover_.stage();
     return intake_.has_lost_rows() ? SplitStage::lost_rows : SplitStage::none;
@@ -210,26 +219,32 @@ class LeaderMachine final : public ShardMachine {
 
   void start_serving(StoredState stored) {
     loaded_ = true;
+    // Before any write, whose resolved stamp depends on them.
+    for (HoldRow& hold : stored.holds) participant_.restore(std::move(hold));
+    term_.journal.change_log().streams() = std::move(stored.streams);
+    const bool recovered = stored.state.recovered_era < term_.host.facts().recovered_era;
     term_.pins.start(std::move(stored.pins));
-    mover_.start(stored.split, stored.state.recovered_era < term_.host.facts().recovered_era);
+    mover_.start(stored.split, recovered);
     term_.leases = std::move(stored.leases);
     term_.locks = std::move(stored.locks);
     term_.indexes = std::move(stored.indexes);
-    for (HoldRow& hold : stored.holds) participant_.restore(std::move(hold));
     for (DecisionRow& decision : stored.decisions) delivery_.add(std::move(decision), 0, 0);
     started_ = term_.journal.time();
     indexer_.start();
-    tables_.start(std::move(stored.tables));
+    tables_.start(std::move(stored.tables), recovered);
+    term_.journal.follow_properties();
     leases_.start();
     sweeper_.tick();
   }
 
-  bool needs_time() const { return term_.leases.any_live() || sweeper_.has_work(); }
+  bool needs_time() const {
+    return term_.leases.any_live() || sweeper_.has_work() || trimmer_.has_work();
+  }
 
   ShardTime stamp_interval() const {
     if (!term_.journal.extended())
       return term_.leases.any_live() ? lease_stamp_interval_ms : idle_stamp_interval_ms;
-    const ShardTime stamp = term_.journal.stamp();
+    const ShardTime stamp = term_.journal.logged_time();
     // A crash then costs at most half of a lease's remaining time, and half of a term's progress.
     const ShardTime remaining = std::max(term_.leases.next_deadline(), stamp) - stamp;
     const ShardTime led = std::max(stamp, started_) - started_;
@@ -239,7 +254,7 @@ class LeaderMachine final : public ShardMachine {
   void log_time() {
     Journal& journal = term_.journal;
     if (journal.all_committed() && needs_time() &&
-        (journal.anchor_moved() || journal.time() - journal.stamp() >= stamp_interval()))
+        (journal.anchor_moved() || journal.time() - journal.logged_time() >= stamp_interval()))
       journal.write(RowChanges());
   }
 
@@ -283,6 +298,7 @@ class LeaderMachine final : public ShardMachine {
       return term_.calls.respond(call, *failure);
     if (auto failure = check_restore(request)) return term_.calls.respond(call, *failure);
     if (auto failure = tables_.admit(request)) return term_.calls.respond(call, *failure);
+    term_.journal.follow_properties();
     leases_.expire();
     const ShardTime key_time = term_.journal.key_time();
     sweeper_.expire(key_time);
@@ -340,6 +356,10 @@ class LeaderMachine final : public ShardMachine {
   void handle(CallHandle call, ResumeCall& it) { cuts_.resume(call, it); }
   void handle(CallHandle call, PageCall& it) { reads_.page(call, std::move(it)); }
   void handle(CallHandle call, PollCall& it) { events_.poll(call, std::move(it)); }
+  void handle(CallHandle call, StreamCall& it) { serve_stream(term_, call, it); }
+  void handle(CallHandle call, HistoryCall& /*request*/) {
+    term_.calls.respond_read(call, term_.journal.last(), history());
+  }
   void handle(CallHandle call, GrantCall& it) { leases_.grant(call, std::move(it)); }
   void handle(CallHandle call, LeaseCall& it) { leases_.lease(call, it); }
   void handle(CallHandle call, AcquireCall& it) { leases_.acquire(call, std::move(it)); }
@@ -363,6 +383,7 @@ class LeaderMachine final : public ShardMachine {
   LeaseServer leases_{term_, coordinator_};
   EventServer events_{term_};
   Sweeper sweeper_{term_};
+  LogTrimmer trimmer_{term_};
   Indexer indexer_{term_};
   Reservations reservations_;
   Mover mover_{term_};

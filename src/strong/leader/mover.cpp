@@ -244,7 +244,7 @@ void Mover::cut_over(SplitPhase next) {
   without_progress_ = {};
   if (next == SplitPhase::cleanup) row_.resume.emplace();
   configure();
-  const Ticket ticket = save({term_.journal.next_marker(term_.ownership.last_child())});
+  const Ticket ticket = save(term_.journal.next_marker(term_.ownership.last_child(), row_.depth));
   term_.journal.after_commit(ticket, [this] { term_.ownership.publish(); });
   proceed();
 }

@@ -18,6 +18,7 @@ constexpr Duration inquiry_interval = std::chrono::seconds(1);
 void Participant::restore(HoldRow row) {
   const UniqueId attempt = row.attempt;
   const HoldId hold = term_.holds.restore(claims_of(row.reads));
+  term_.journal.change_log().open_prepare(row.stamp);
   prepares_.emplace(attempt,
                     Prepare{.row = std::move(row), .hold = hold, .inquire_at = term_.host.now()});
 }
@@ -49,22 +50,32 @@ void Participant::prepare(CallHandle call, PrepareCall request) {
 }
 
 void Participant::resolve(CallHandle call, ResolveCall request) {
-  if (!term_.pins.any()) return apply_verdict(call, std::move(request));
+  if (!term_.pins.any()) return read_old_rows(call, std::move(request));
   // A pin may be younger than the prepare, so the images are not logged with that.
-  std::vector<std::string> keys;
-  keys.reserve(request.part.writes.size());
-  for (const KeyWrite& write : request.part.writes) keys.push_back(write.key);
+  std::vector<std::string> keys = request.part.written_keys();
   term_.pins.preserve(std::move(keys), [this, call, verdict = std::move(request)]() mutable {
-    apply_verdict(call, std::move(verdict));
+    read_old_rows(call, std::move(verdict));
   });
 }
 
-void Participant::apply_verdict(CallHandle call, ResolveCall request) {
+// Likewise, a stream may be younger than the prepare.
+void Participant::read_old_rows(CallHandle call, ResolveCall request) {
+  if (!term_.journal.change_log().reads_old_rows() ||
+      find(request.attempt, request.part.revision) == nullptr)
+    return apply_verdict(call, std::move(request), {});
+  std::vector<std::string> keys = request.part.written_keys();
+  term_.old_rows.read(std::move(keys),
+                      [this, call, verdict = std::move(request)](const OldRows& old) mutable {
+                        apply_verdict(call, std::move(verdict), old);
+                      });
+}
+
+void Participant::apply_verdict(CallHandle call, ResolveCall request, const OldRows& old) {
   const auto found = prepares_.find(request.attempt);
   if (found != prepares_.end() && found->second.row.revision != 0) {
     // Any prepare but the one that the decision names is a late duplicate.
     const bool named = found->second.row.revision == request.part.revision;
-    const Ticket ticket = conclude(request.attempt, named ? std::move(request.part) : Part());
+    const Ticket ticket = conclude(request.attempt, named ? std::move(request.part) : Part(), old);
     return term_.calls.respond_written(call, ticket, Acknowledged());
   }
   if (found != prepares_.end()) cancel(request.attempt, holds_timed_out());
@@ -88,6 +99,8 @@ std::vector<const ReadSet*> Participant::unsettled() const {
 void Participant::granted(const UniqueId& attempt) {
   Prepare& prepare = prepares_.at(attempt);
   prepare.row.revision = term_.journal.next_revision();
+  prepare.row.stamp = term_.journal.next_stamp();
+  term_.journal.change_log().open_prepare(prepare.row.stamp);
   prepare.ticket =
       term_.journal.write({put_row(row_key(RowKind::hold, to_bytes(attempt)), prepare.row)});
   for (const CallHandle call : std::exchange(prepare.waiting, {})) answer(call, prepare);
@@ -96,7 +109,7 @@ void Participant::granted(const UniqueId& attempt) {
 void Participant::answer(CallHandle call, const Prepare& prepare) {
   // The commit of the prepare also commits every pending row that is read here.
   auto read = [this, call, ticket = prepare.ticket, reads = prepare.row.reads,
-               revision = prepare.row.revision,
+               revision = prepare.row.revision, stamp = prepare.row.stamp,
                share = prepare.no_wait_bytes](Result<SeenRows> seen) {
     if (!seen) return term_.calls.respond(call, storage_failure(seen.error()));
     if (auto failure = term_.remover.check_overdue(call, reads, seen->read))
@@ -105,6 +118,7 @@ void Participant::answer(CallHandle call, const Prepare& prepare) {
     if (!term_.calls.hold_rows(call, gathered_size(seen->read)))
       return term_.calls.respond(call, leader_memory_exhausted());
     seen->read.revision = revision;
+    seen->read.stamp = stamp;
     term_.journal.after_commit(ticket, [this, call, rows = std::move(seen->read)]() mutable {
       term_.calls.respond(call, std::move(rows));
     });
@@ -122,7 +136,8 @@ void Participant::inquire(Prepare& prepare) {
                        if (asked == nullptr) return;
                        asked->inquire_at = next;
                        const auto* const verdict = std::get_if<Verdict>(&response);
-                       if (verdict != nullptr && verdict->aborted) conclude(inquiry.attempt, {});
+                       if (verdict != nullptr && verdict->aborted)
+                         conclude(inquiry.attempt, {}, {});
                      });
 }
 
@@ -138,13 +153,14 @@ void Participant::cancel(const UniqueId& attempt, const Failure& why) {
   for (const CallHandle call : prepare.waiting) term_.calls.respond(call, why);
 }
 
-Ticket Participant::conclude(const UniqueId& attempt, Part part) {
+Ticket Participant::conclude(const UniqueId& attempt, Part part, const OldRows& old) {
   Prepare prepare = std::move(prepares_.extract(attempt).mapped());
   check(prepare.row.revision != 0 && (!part.has_effect() || part.revision == prepare.row.revision));
   term_.holds.release(prepare.hold);
+  term_.journal.change_log().close_prepare(prepare.row.stamp);
   const bool writes = !part.writes.empty();
-  const Ticket ticket =
-      term_.journal.write(std::move(part), {delete_row(row_key(RowKind::hold, to_bytes(attempt)))});
+  const Ticket ticket = term_.journal.write(
+      std::move(part), old, {delete_row(row_key(RowKind::hold, to_bytes(attempt)))});
   if (writes) {
     resolving_.push_back(std::move(prepare.row.reads));
     term_.journal.after_apply([this] { resolving_.pop_front(); });

@@ -38,7 +38,8 @@ class Participant {
   };
 
   /// Requires that the images of the keys are logged.
-  void apply_verdict(CallHandle call, ResolveCall request);
+  void read_old_rows(CallHandle call, ResolveCall request);
+  void apply_verdict(CallHandle call, ResolveCall request, const OldRows& old);
   void granted(const UniqueId& attempt);
   void answer(CallHandle call, const Prepare& prepare);
   void inquire(Prepare& prepare);
@@ -46,7 +47,7 @@ class Participant {
   Prepare* find(const UniqueId& attempt, Revision revision);
   void cancel(const UniqueId& attempt, const Failure& why);
   /// Logs `part` and the end of the holds.
-  Ticket conclude(const UniqueId& attempt, Part part);
+  Ticket conclude(const UniqueId& attempt, Part part, const OldRows& old);
 
   TermContext& term_;
   std::map<UniqueId, Prepare> prepares_;

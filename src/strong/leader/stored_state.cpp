@@ -21,6 +21,11 @@ bool restore_row(StoredState& stored, std::string_view key, const SharedBytes& v
     if (row) stored.tables = std::move(*row);
     return row.has_value();
   }
+  if (kind == RowKind::stream) {
+    std::optional<StreamRow> row = from_bytes<StreamRow>(value);
+    if (row) stored.streams.restore(std::move(*row));
+    return row.has_value();
+  }
   if (kind == RowKind::hold) {
     std::optional<HoldRow> row = from_bytes<HoldRow>(value);
     if (row) stored.holds.push_back(std::move(*row));
@@ -68,7 +73,7 @@ Result<StoredState> load_stored_state(const Rows& rows) {
   };
   for (const RowKind kind :
        {RowKind::split, RowKind::hold, RowKind::decision, RowKind::lease, RowKind::attachment,
-        RowKind::index_state, RowKind::place, RowKind::tables, RowKind::pin}) {
+        RowKind::index_state, RowKind::place, RowKind::tables, RowKind::pin, RowKind::stream}) {
     const Status scanned = scan_rows(rows, rows_of(kind), nullptr, visit);
     if (!scanned) return scanned.error();
   }

@@ -5,6 +5,7 @@
 #include "strong/model/index/index_catalog.hpp"
 #include "strong/model/leases.hpp"
 #include "strong/model/locks.hpp"
+#include "strong/model/log/stream_table.hpp"
 #include "strong/model/logged_tables.hpp"
 #include "strong/model/rows.hpp"
 #include "strong/model/split_records.hpp"
@@ -22,6 +23,7 @@ struct StoredState {
   LeaseTable leases{};
   LockTable locks{};
   TablesRow tables{};
+  StreamTable streams{};
   IndexCatalog indexes{};
   std::vector<LoggedPins::Pin> pins{};
 };

@@ -19,17 +19,13 @@ constexpr std::size_t upcoming_rows_max = 8192;
 constexpr ShardTime read_ahead_ms = 900;
 /// It is read again when no more than this is left.
 constexpr ShardTime read_ahead_min_ms = 400;
-/// Receipts and events may stay so much longer, so that a busy shard deletes them in batches.
+/// Receipts and values may stay so much longer, so that a busy shard deletes them in batches.
 constexpr ShardTime trim_slack_ms = 2000;
 constexpr Duration sweep_error_pause = std::chrono::seconds(5);
 
-/// When a row of an index or of the event log is due; nothing if it is malformed.
+/// When a row of an index or a ValueRow is due; nothing if it is malformed.
 std::optional<ShardTime> due_time_of(std::string_view key, const SharedBytes& value) {
   const auto kind = static_cast<RowKind>(key.front());
-  if (kind == RowKind::events) {
-    const std::optional<EventRow> row = from_bytes<EventRow>(value);
-    return row ? std::optional(row->time + event_retention_ms) : std::nullopt;
-  }
   if (kind == RowKind::values) {
     const std::optional<ValueRow> row = from_bytes<ValueRow>(value);
     return row ? std::optional(row->time + event_retention_ms) : std::nullopt;
@@ -48,7 +44,6 @@ void delete_receipt(const std::string& index_row, RowChanges& changes) {
 
 Sweeper::Sweeper(TermContext& term) : term_(term) {
   from(Sweep::receipts) = row_key(RowKind::retention);
-  from(Sweep::events) = row_key(RowKind::events);
   from(Sweep::values) = row_key(RowKind::values);
   rewind();
 }
@@ -91,7 +86,7 @@ ShardTime Sweeper::next_expiry() const {
 
 bool Sweeper::has_work() const {
   const Alarms& alarms = term_.journal.alarms();
-  return std::min({next_expiry(), alarms.receipts, alarms.events}) != no_expiry;
+  return std::min({next_expiry(), alarms.receipts, alarms.values}) != no_expiry;
 }
 
 bool Sweeper::is_due(Sweep sweep) {
@@ -106,16 +101,14 @@ bool Sweeper::is_due(Sweep sweep) {
 
 // On a full disk all of them go, so that deleting keys frees their space.
 std::uint64_t Sweeper::excess_value_bytes() const {
-  const Status writable = term_.host.writable();
-  const bool full = !writable && writable.error().code == ErrorCode::no_space;
-  const std::uint64_t kept = full ? 0 : event_value_bytes_max;
+  const std::uint64_t kept = term_.journal.is_disk_full() ? 0 : event_value_bytes_max;
   return std::max(term_.journal.value_bytes(), kept) - kept;
 }
 
 ShardTime* Sweeper::alarm_of(Sweep sweep) {
   Alarms& alarms = term_.journal.alarms();
-  const std::array<ShardTime*, sweeps> all{&alarms.expiry, &alarms.receipts, &alarms.events,
-                                           &alarms.values, nullptr};
+  const std::array<ShardTime*, sweeps> all{&alarms.expiry, &alarms.receipts, &alarms.values,
+                                           nullptr};
   return all[static_cast<std::size_t>(sweep)];
 }
 

@@ -1,4 +1,4 @@
-// Finds what has expired: keys, receipts and events, and the keys of leases lost in a recovery.
+// Finds what has expired: keys, receipts and ValueRows, and the keys of leases lost in a recovery.
 #pragma once
 
 #include "strong/leader/term_context.hpp"
@@ -27,8 +27,8 @@ class Sweeper {
   bool has_work() const;
 
  private:
-  enum class Sweep : std::uint8_t { expiry, receipts, events, values, purge };
-  static constexpr std::size_t sweeps = 5;
+  enum class Sweep : std::uint8_t { expiry, receipts, values, purge };
+  static constexpr std::size_t sweeps = 4;
 
   struct Scan {
     Sweep sweep = Sweep::expiry;

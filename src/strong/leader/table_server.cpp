@@ -20,6 +20,17 @@ engine::Range rows_of_table(const LoggedTable& table) {
 
 }  // namespace
 
+void TableServer::start(TablesRow stored, bool recovered) {
+  tables_ = std::move(stored);
+  // A child gets its parent's tables, and continues their streams from the marker.
+  RowChanges changes = switch_streams(term_.journal.change_log().state().born);
+  if (!changes.empty()) term_.journal.write(std::move(changes));
+  if (!recovered || !supports(term_.host.feature_level(), Feature::table_streams)) return;
+  // Positions may be issued again, so the streams must end before the first write.
+  settled_ = term_.host.epoch();
+  follow_metadata();
+}
+
 void TableServer::tick() {
   follow_metadata();
   if (tables_.by_id.empty()) return;
@@ -56,15 +67,43 @@ void TableServer::survey(CallHandle call, const TablesCall& request) {
 
 void TableServer::follow_metadata() {
   const cluster::TableSet* const declared = term_.host.tables();
-  if (declared == nullptr || std::exchange(followed_, declared->epoch) == declared->epoch) return;
-  log(follow_tables(tables_, *declared));
+  if (declared == nullptr || followed_ == declared->epoch || settling_) return;
+  TablesRow next = follow_tables(tables_, *declared);
+  const bool ends_stream = !std::ranges::includes(next.streams(), tables_.streams());
+  if (ends_stream && settled_ < declared->epoch) return await_writers(declared->epoch);
+  followed_ = declared->epoch;
+  log(std::move(next));
+}
+
+// A prepared transaction may have been acknowledged while the stream was enabled.
+void TableServer::await_writers(Epoch epoch) {
+  settling_ = true;
+  term_.holds.after_writers(rows_of(RowKind::key), Instant::max(), [this, epoch](bool) {
+    settling_ = false;
+    settled_ = epoch;
+    follow_metadata();
+  });
 }
 
 void TableServer::log(TablesRow next) {
   if (next == tables_) return;
   tables_ = std::move(next);
-  term_.journal.write({put_row(row_key(RowKind::tables), tables_)});
+  RowChanges changes = switch_streams();
+  changes.push_back(put_row(row_key(RowKind::tables), tables_));
+  term_.journal.write(std::move(changes));
   purge_at_ = term_.host.now();
+}
+
+RowChanges TableServer::switch_streams(Stamp opened) {
+  Journal& journal = term_.journal;
+  // The floor starts the clock of a bucket that is not watched.
+  if (opened == 0 && !tables_.streams().empty()) opened = journal.next_stamp(1);
+  StreamTable& streams = journal.change_log().streams();
+  RowChanges changes;
+  streams.follow(tables_, {term_.ownership.depth(), journal.position().count + 1, opened}, changes);
+  const cluster::TableSet* const declared = term_.host.tables();
+  if (declared != nullptr && declared->epoch >= tables_.epoch) streams.forget(*declared, changes);
+  return changes;
 }
 
 void TableServer::purge() {
@@ -80,17 +119,18 @@ void TableServer::purge() {
   const std::uint64_t id = last_purged_ = next->first;
   purging_ = true;
   if (!remaining_.contains(id)) return await_requests(id);
-  sweep_items(term_, {remaining_.at(id), [] { return true; }}, [this, id](const SweptItems& swept) {
-    remaining_.at(id).start = swept.resume;
-    if (swept.resume.empty()) {
-      remaining_.erase(id);
-      TablesRow rest = tables_;
-      rest.by_id.erase(id);
-      log(std::move(rest));
-      followed_ = 0;  // another table may wait for the name
-    }
-    end_step(swept.failed);
-  });
+  sweep_items(term_, {remaining_.at(id), [] { return true; }, ChangeCause::table_deleted},
+              [this, id](const SweptItems& swept) {
+                remaining_.at(id).start = swept.resume;
+                if (swept.resume.empty()) {
+                  remaining_.erase(id);
+                  TablesRow rest = tables_;
+                  rest.by_id.erase(id);
+                  log(std::move(rest));
+                  followed_ = 0;  // another table may wait for the name
+                }
+                end_step(swept.failed);
+              });
 }
 
 // The hold is granted after all admitted requests have ended, prepared transactions included.

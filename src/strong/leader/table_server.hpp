@@ -18,7 +18,8 @@ class TableServer {
   explicit TableServer(TermContext& term) : term_(term) {}
 
   /// Resumes from the stored row. Required before any other call.
-  void start(TablesRow stored) { tables_ = std::move(stored); }
+  /// `recovered`: this is the first term after a forced recovery.
+  void start(TablesRow stored, bool recovered);
   void tick();
 
   /// Fails with no_table unless the shard serves all tables of the request. One that passes must
@@ -28,7 +29,10 @@ class TableServer {
 
  private:
   void follow_metadata();
+  void await_writers(Epoch epoch);
   void log(TablesRow next);
+  /// The rows that begin and end streams, as `tables_` has them. 0 for `opened` is now.
+  RowChanges switch_streams(Stamp opened = 0);
   /// Takes one step in the deletion of the next table, in turns.
   void purge();
   void await_requests(std::uint64_t id);
@@ -37,6 +41,8 @@ class TableServer {
   TermContext& term_;
   TablesRow tables_;    // including pending writes
   Epoch followed_ = 0;  // of the TableSet that was last compared with it
+  Epoch settled_ = 0;   // every write that was acknowledged before it is logged
+  bool settling_ = false;
   ItemExpiry expiry_{term_, tables_};
 
   std::map<std::uint64_t, engine::Range> remaining_;  // of the tables that no request uses any more

@@ -9,6 +9,7 @@
 #include "strong/leader/journal.hpp"
 #include "strong/leader/key_reader.hpp"
 #include "strong/leader/key_remover.hpp"
+#include "strong/leader/log/old_row_reader.hpp"
 #include "strong/leader/ownership.hpp"
 #include "strong/model/index/index_catalog.hpp"
 #include "strong/model/leases.hpp"
@@ -41,7 +42,8 @@ struct TermContext {
   LoggedPins pins{host, effects, journal};
   IndexCatalog indexes;
   KeyReader reader{effects, journal, ownership, indexes};
-  KeyRemover remover{{journal, holds, reader, ownership, pause, pins}};
+  OldRowReader old_rows{host, effects, journal};
+  KeyRemover remover{{journal, holds, reader, ownership, pause, pins, old_rows}};
   LeaseTable leases;  ///< Empty except in shard 0.
   LockTable locks;    ///< Empty except in shard 0.
   std::uint64_t last_serial = 0;

@@ -21,8 +21,8 @@ constexpr unsigned overloaded_attempts_max = 21;
 /// About two seconds of attempts, in which a leader repairs a corrupt value or gives way.
 constexpr unsigned unreadable_attempts_max = 14;
 
-/// Whether the entry has room for a second copy of the values. Without it, a watch that asks for
-/// values finds them gone, as after a full disk.
+/// Whether an entry that earlier releases accept has room for a second copy of the values. Without
+/// it, a watch that asks for values finds them gone, as after a full disk.
 bool fits_entry(const ValueRow& values, const RowChanges& changes, std::size_t other_size) {
   std::size_t size = other_size;
   for (const EventValue& value : values.values) size += value.bytes.size();
@@ -34,7 +34,6 @@ bool fits_entry(const ValueRow& values, const RowChanges& changes, std::size_t o
 void append_events(const EventRow& events, const ValueRow& values, StateRow& state, Alarms& alarms,
                    RowChanges& changes) {
   changes.push_back(put_row(row_key(RowKind::events, ++state.position), events));
-  alarms.events = std::min(alarms.events, state.time + event_retention_ms);
   if (values.values.empty()) return;
   std::string bytes = to_bytes(values);
   state.value_bytes += bytes.size();
@@ -44,7 +43,7 @@ void append_events(const EventRow& events, const ValueRow& values, StateRow& sta
 
 }  // namespace
 
-void append_part(Part part, const CommitTerms& terms, StateRow& state, Alarms& alarms,
+void append_part(Part& part, const CommitTerms& terms, StateRow& state, Alarms& alarms,
                  RowChanges& changes) {
   const auto expire_at = [&](RowKind index, ShardTime time, const std::string& key) {
     changes.push_back({row_key(index, time, key), SharedBytes()});
@@ -57,7 +56,10 @@ void append_part(Part part, const CommitTerms& terms, StateRow& state, Alarms& a
     KeyRow& row = write.row;
     if (write.ttl_ms != 0) row.expires = terms.ttl_start + write.ttl_ms + 1;
     // A recovery has ended the lease, and the purge of its keys may have passed this one already.
-    if (row.lease != 0 && row.lease < first_revision(state.recovered_era)) row = {};
+    if (row.lease != 0 && row.lease < first_revision(state.recovered_era)) {
+      row = {};
+      write.cause = ChangeCause::lease;
+    }
     std::string key = row_key(RowKind::key, write.key);
     if (row.expires != write.previous_expires) {
       if (write.previous_expires != 0)
@@ -65,7 +67,7 @@ void append_part(Part part, const CommitTerms& terms, StateRow& state, Alarms& a
       if (row.expires != 0) expire_at(RowKind::expiry, row.expires, key);
     }
     changes.push_back(row.etag == 0 ? delete_row(std::move(key)) : put_row(std::move(key), row));
-    if (!terms.watched) continue;
+    if (!terms.unstamped_events) continue;
     events.events.push_back({std::move(write.key), row.etag});
     if (terms.extended && row.etag != 0)
       values.values.push_back({std::move(row.content_type), std::move(row.value)});

@@ -14,21 +14,21 @@ namespace ouro::strong {
 struct Alarms {
   ShardTime expiry = 0;  ///< Key time. The others are serving time.
   ShardTime receipts = 0;
-  ShardTime events = 0;
   ShardTime values = 0;
   bool notes = true;  ///< The ClaimCollector may have work.
 };
 
 struct CommitTerms {
-  bool watched = false;
-  bool extended = false;    ///< The cluster is at feature level 3.
-  ShardTime ttl_start = 0;  ///< Key time.
+  bool unstamped_events = false;  ///< The bucket is watched below Feature::history.
+  bool extended = false;          ///< The cluster is at feature level 3.
+  ShardTime ttl_start = 0;        ///< Key time.
   ShardTime receipt_ms = receipt_retention_ms;
 };
 
 /// Appends the key, receipt and expiry rows of `part` to `changes`, as of `state.time`, and lowers
-/// the alarms. In a watched bucket it also appends the events and advances `state.position`.
-void append_part(Part part, const CommitTerms& terms, StateRow& state, Alarms& alarms,
+/// the alarms. With `unstamped_events` it also appends those and advances `state.position`;
+/// otherwise it leaves `part.writes` as they are stored.
+void append_part(Part& part, const CommitTerms& terms, StateRow& state, Alarms& alarms,
                  RowChanges& changes);
 
 /// Whether home tells a participant to abort its prepare. `decision` is null if the attempt has

@@ -209,7 +209,7 @@ class TxnRun {
       result.results.push_back(std::move(*done));
     }
     if (auto failure = check_writes(evaluation.full_lease)) return std::move(*failure);
-    move_writes_to(evaluation);
+    move_writes_to(evaluation, txn.restores ? ChangeCause::restore : ChangeCause::write);
     if (auto failure = index_writes(branch, evaluation)) return std::move(*failure);
     return result;
   }
@@ -461,16 +461,19 @@ class TxnRun {
     return std::nullopt;
   }
 
-  void move_writes_to(Evaluation& evaluation) {
+  void move_writes_to(Evaluation& evaluation, ChangeCause cause) {
     for (auto& [key, slot] : slots_) {
       if (!slot.written) continue;
       if (slot.attaches) evaluation.attached.push_back({slot.row.lease, std::string(key)});
       std::vector<KeyWrite>& writes = evaluation.parts[slot.part].writes;
       ShardTime expires = slot.before->expires;
+      const bool lapsed = environment_.ended.contains(slot.before->lease);
       // Watchers see the end of the old key before its successor.
-      if (slot.row.etag != 0 && environment_.ended.contains(slot.before->lease))
-        writes.push_back({std::string(key), {}, 0, std::exchange(expires, 0)});
-      writes.push_back({std::string(key), std::move(slot.row), slot.ttl_ms, expires});
+      if (lapsed)
+        writes.push_back({std::string(key), {}, 0, std::exchange(expires, 0), ChangeCause::lease});
+      if (lapsed && slot.row.etag == 0) continue;
+      writes.push_back({std::string(key), std::move(slot.row), slot.ttl_ms, expires, cause,
+                        !lapsed && slot.before->etag != 0});
     }
   }
 
@@ -592,7 +595,7 @@ Evaluation evaluate_lease_keys(const std::vector<Attachment>& listed, const TxnP
     const auto [part, row] = rows.at(attachment.key);
     if (row->lease == attachment.lease) {
       if (!plan.traits.writes) continue;
-      part->writes.push_back({attachment.key, {}, 0, row->expires});
+      part->writes.push_back({attachment.key, {}, 0, row->expires, ChangeCause::lease});
     }
     evaluation.detached.push_back(attachment);
   }

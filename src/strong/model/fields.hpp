@@ -186,9 +186,9 @@ void fields(auto& io, EventRow& v) {
   io.require(v.images.size() == v.events.size());
 }
 void fields(auto& io, LoggedStream& v) { io(v.id, v.old_images, v.new_images); }
-void fields(auto& io, StreamSpan& v) { io(v.depth, v.first, v.opened, v.end); }
+void fields(auto& io, StreamSpan& v) { io(v.depth, v.first, v.opened, v.end, v.retained); }
 void fields(auto& io, StreamRow& v) {
-  io(v.stream, v.table, v.spans, v.trimmed);
+  io(v.stream, v.table, v.spans);
   io.require(!v.spans.empty());
 }
 void fields(auto& io, LoggedTable& v) {

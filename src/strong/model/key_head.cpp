@@ -12,7 +12,11 @@ namespace {
 /// A padded varint, with which no row begins.
 constexpr std::string_view key_head_mark("\x81\x00", 2);
 
-bool is_key_row(std::string_view key) { return key.starts_with(static_cast<char>(RowKind::key)); }
+bool holds_key_row(std::string_view key) {
+  if (key.empty()) return false;
+  const auto kind = static_cast<RowKind>(key.front());
+  return kind == RowKind::key || kind == RowKind::new_value || kind == RowKind::old_value;
+}
 
 /// Decodes the members up to the length of the value, and takes all remaining bytes as the value.
 std::optional<KeyRow> decode_row_prefix(const SharedBytes& bytes) {
@@ -29,7 +33,7 @@ std::optional<KeyRow> decode_row_prefix(const SharedBytes& bytes) {
 }  // namespace
 
 std::optional<engine::ValueSplit> split_key_row(std::string_view key, std::string_view row) {
-  if (!is_key_row(key)) return std::nullopt;
+  if (!holds_key_row(key)) return std::nullopt;
   const std::optional<KeyRow> decoded = decode_row_prefix(SharedBytes(nullptr, row));
   if (!decoded || decoded->value.size() != decoded->partial_size) return std::nullopt;
   return engine::ValueSplit{std::string(key_head_mark), row.size() - decoded->value.size()};
@@ -41,7 +45,7 @@ std::optional<KeyRow> decode_key_row(const SharedBytes& bytes) {
 }
 
 bool is_row_head(std::string_view key, std::string_view bytes) {
-  return is_key_row(key) && bytes.starts_with(key_head_mark);
+  return holds_key_row(key) && bytes.starts_with(key_head_mark);
 }
 
 bool matches_head(std::string_view row, std::string_view head) {

@@ -14,6 +14,13 @@ bool TablesRow::serves(std::uint64_t id) const {
   return found != by_id.end() && !found->second.deleting;
 }
 
+std::set<std::uint64_t> TablesRow::streams() const {
+  std::set<std::uint64_t> ids;
+  for (const auto& [id, table] : by_id)
+    if (table.stream.id != 0) ids.insert(table.stream.id);
+  return ids;
+}
+
 TablesRow follow_tables(TablesRow row, const cluster::TableSet& declared) {
   if (declared.epoch < row.epoch) return row;
   row.epoch = declared.epoch;
@@ -25,11 +32,15 @@ TablesRow follow_tables(TablesRow row, const cluster::TableSet& declared) {
       continue;
     logged.deleting = true;
     logged.ttl_index = 0;
+    logged.stream = {};
     occupied.insert(logged.name);
   }
-  for (const auto& [name, table] : declared.by_name)
-    if (table->phase != cluster::TablePhase::deleting && !occupied.contains(name))
-      row.by_id[table->id] = {name, table->ttl ? table->ttl->id : 0};
+  for (const auto& [name, table] : declared.by_name) {
+    if (table->phase == cluster::TablePhase::deleting || occupied.contains(name)) continue;
+    LoggedTable& logged = row.by_id[table->id] = {name, table->ttl ? table->ttl->id : 0};
+    if (const auto& stream = table->stream)
+      logged.stream = {stream->id, stream->has_old_images(), stream->has_new_images()};
+  }
   return row;
 }
 

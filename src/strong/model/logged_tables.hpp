@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -32,7 +33,6 @@ struct StreamRow {
   LoggedStream stream{};
   std::string table{};
   std::vector<StreamSpan> spans{};  ///< Not empty. Only the last may be open.
-  std::uint64_t trimmed = 0;        ///< The position of the last record that was dropped.
 };
 
 struct LoggedTable {
@@ -49,6 +49,7 @@ struct TablesRow {
   std::map<std::uint64_t, LoggedTable> by_id{};  ///< Their names are distinct.
 
   [[nodiscard]] bool serves(std::uint64_t id) const;
+  [[nodiscard]] std::set<std::uint64_t> streams() const;
 
   bool operator==(const TablesRow&) const = default;
 };

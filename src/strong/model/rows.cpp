@@ -52,6 +52,13 @@ bool ReadSet::is_enumerated(std::string_view key) const {
   });
 }
 
+std::vector<std::string> Part::written_keys() const {
+  std::vector<std::string> keys;
+  keys.reserve(writes.size());
+  for (const KeyWrite& write : writes) keys.push_back(write.key);
+  return keys;
+}
+
 bool EndedLeases::contains(Revision lease) const {
   return lease != 0 && (lease < before || std::ranges::binary_search(ids, lease));
 }

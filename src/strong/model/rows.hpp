@@ -243,6 +243,7 @@ struct Part {
   std::uint32_t home = 0;    ///< The shard that issued `stamp`.
 
   bool has_effect() const { return !writes.empty() || !receipt_id.empty() || !rows.empty(); }
+  std::vector<std::string> written_keys() const;
 };
 
 /// A committed transaction, kept at its home until all other shards have logged their parts.

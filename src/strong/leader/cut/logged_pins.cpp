@@ -97,7 +97,8 @@ void LoggedPins::start(std::vector<Pin> stored) {
 }
 
 void LoggedPins::add(PinRow row) {
-  if (live_.size() >= logged_pins_max || released_.size() >= released_pins_max || is_disk_full())
+  if (live_.size() >= logged_pins_max || released_.size() >= released_pins_max ||
+      journal_.is_disk_full())
     return;
   const std::uint64_t number = journal_.next_revision();
   journal_.write({put_row(row_key(RowKind::pin, number), row)});
@@ -122,7 +123,7 @@ bool LoggedPins::release(const UniqueId& id) {
 }
 
 void LoggedPins::tick(Instant now) {
-  release_if([this, now](const Pin& pin) { return pin.expires <= now || is_disk_full(); });
+  release_if([this, now](const Pin& pin) { return pin.expires <= now || journal_.is_disk_full(); });
   if (released_.empty() || now < sweep_at_) return;
   sweep_at_ = Instant::max();
   journal_.after_apply([this] { sweep(row_key(RowKind::image, released_.front())); });
@@ -151,7 +152,7 @@ void LoggedPins::read_images() {
   auto read = [pins, keys = std::vector<std::string>(keys_.begin(), keys_.begin() + count)](
                   const Rows& rows) { return read_missing_images(rows, pins, keys); };
   effects_.offload(std::move(read), [this](Result<ImageBatch> batch) {
-    if (!batch || is_disk_full()) {  // the engine reports corruption by itself
+    if (!batch || journal_.is_disk_full()) {  // the engine reports corruption by itself
       release_if([](const Pin&) { return true; });
       return complete(keys_.size());
     }
@@ -202,11 +203,6 @@ void LoggedPins::sweep(std::string from) {
       journal_.after_apply([this, next] { sweep(next); });
     }
   });
-}
-
-bool LoggedPins::is_disk_full() const {
-  const Status writable = host_.writable();
-  return !writable && writable.error().code == ErrorCode::no_space;
 }
 
 bool restore_pin_row(std::vector<LoggedPins::Pin>& pins, const NumberedKey& key,

@@ -57,7 +57,6 @@ class LoggedPins {
   template <class Predicate>
   void release_if(Predicate ends);
   void sweep(std::string from);
-  [[nodiscard]] bool is_disk_full() const;
 
   Leadership& host_;
   Effects& effects_;

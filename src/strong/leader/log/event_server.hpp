@@ -21,16 +21,22 @@ class EventServer {
   struct WaitingPoll {
     CallHandle call;
     FeedPosition after;
-    std::string prefix;
+    PollCall request;
     Instant until{};
-    bool values = false;
   };
 
+  void find_position(CallHandle call, const PollCall& request);
+  void seek(CallHandle call, Stamp since);
+  /// Logs a tick, so that the resolved stamp of an idle shard advances. At most once a second.
+  void tick_clock(Instant now);
+  [[nodiscard]] bool is_gone(const WaitingPoll& poll) const;
   /// False if it must wait.
   bool try_serve(const WaitingPoll& poll, Instant now);
 
   TermContext& term_;
   std::vector<WaitingPoll> waiting_;
+  Instant tick_at_ = Instant::min();
+  bool ticking_ = false;  // the last tick is not applied yet
 };
 
 }  // namespace ouro::strong

@@ -61,6 +61,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check_stable<LeaseRow>(input);
   check_stable<PlaceRow>(input);
   check_stable<EventRow>(input);
+  check_stable<StreamRow>(input);
   check_stable<PinRow>(input);
   check_stable<Cursor>(input);
   return 0;

@@ -27,7 +27,7 @@ bool is_in_stage(const strong::ReplicaReport& replica) {
   return replica.split == Stage;
 }
 
-constexpr std::array<ShardFaultKind, 9> shard_fault_kinds{{
+constexpr std::array<ShardFaultKind, 11> shard_fault_kinds{{
     {"shard_stopped", "cannot run its replica of",
      [](const strong::ReplicaReport& replica) { return !replica.problem.empty(); }, false},
     {"shard_unavailable", "knows no leader of",
@@ -49,6 +49,14 @@ constexpr std::array<ShardFaultKind, 9> shard_fault_kinds{{
      is_in_stage<strong::SplitStage::unplaced_child>, false},
     {"shard_rows_lost", "lacks the keys of a lost doubling, and needs a forced recovery, in",
      is_in_stage<strong::SplitStage::lost_rows>, false},
+    {"history_short",
+     "has dropped changes before their retention ended (raise history_mib, or free disk space) in",
+     [](const strong::ReplicaReport& replica) { return replica.history.is_short; }, false},
+    {"shard_clock_ahead", "dates commits more than a minute ahead of the wall time in",
+     [](const strong::ReplicaReport& replica) {
+       return replica.history.clock_lead > strong::clock_lead_max;
+     },
+     false},
 }};
 
 std::string shards_command(const strong::ReplicaReport& replica) {
@@ -59,7 +67,8 @@ std::string shards_command(const strong::ReplicaReport& replica) {
 void add_large_shards(const strong::Report& report, const cluster::View& view,
                       std::vector<api::NodeFault>& faults) {
   const auto is_large = [&view](const strong::ReplicaReport& replica) {
-    if (replica.bytes <= strong::shard_bytes_warning) return false;
+    // A doubling does not divide the change log.
+    if (replica.bytes <= strong::shard_bytes_warning + replica.history.bytes) return false;
     const cluster::StrongBucket* const bucket = view.strong(replica.bucket);
     return bucket != nullptr && !bucket->is_growing();
   };

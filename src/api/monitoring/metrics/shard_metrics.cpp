@@ -14,6 +14,7 @@ namespace {
 struct ShardTotals {
   std::uint64_t leaders = 0, followers = 0, leaderless = 0, forgot = 0, stopped = 0;
   std::uint64_t degraded = 0, largest = 0, prepared = 0, splitting = 0;
+  std::uint64_t history_bytes = 0, history_short = 0, clock_lead = 0;
 };
 
 ShardTotals total_shards(const strong::Report& report) {
@@ -33,6 +34,9 @@ ShardTotals total_shards(const strong::Report& report) {
         replica.split != strong::SplitStage::active_child)
       ++totals.splitting;
     totals.prepared += replica.prepared;
+    totals.history_bytes += replica.history.bytes;
+    totals.history_short += replica.history.is_short ? 1 : 0;
+    totals.clock_lead = std::max(totals.clock_lead, replica.history.clock_lead);
   }
   return totals;
 }
@@ -82,6 +86,15 @@ void write_shards(Exposition& out, const strong::Report& report) {
   out.gauge("ouro_shard_prepared_transactions",
             "Prepared transactions on shards led by this node.");
   out.sample(number(totals.prepared));
+  out.gauge("ouro_shard_history_bytes", "Size of the change logs of the shards led by this node.");
+  out.sample(number(totals.history_bytes));
+  out.gauge("ouro_shards_history_short",
+            "Shards led by this node that have dropped changes before their retention ended.");
+  out.sample(number(totals.history_short));
+  out.gauge(
+      "ouro_shard_clock_lead_seconds",
+      "Largest lead of commit timestamps over the wall time, in the shards led by this node.");
+  out.sample(static_cast<double>(totals.clock_lead) / 1e6);
   out.gauge("ouro_shard_log_bytes", "Memory used by the Raft logs of shards.");
   out.sample(number(report.log_bytes));
   out.gauge("ouro_shard_retained_log_bytes",

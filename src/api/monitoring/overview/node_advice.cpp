@@ -30,7 +30,7 @@ constexpr std::array faults_with_examples{
     "shard_degraded"sv,      "shard_forgot"sv,      "shard_incomplete"sv,
     "shard_value_corrupt"sv, "shard_large"sv,       "shard_doubling_lost"sv,
     "shard_rows_lost"sv,     "shard_unavailable"sv, "shard_doubling_stalled"sv,
-    "shard_split_stalled"sv};
+    "shard_split_stalled"sv, "shard_clock_ahead"sv, "history_short"sv};
 /// Only a metadata leader can end them.
 constexpr std::array faults_without_leader{"admin_token_not_enrolled"sv, "metadata_lost"sv,
                                            "not_registered"sv};

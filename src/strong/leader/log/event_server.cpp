@@ -85,11 +85,11 @@ void EventServer::seek(CallHandle call, Stamp since) {
 
 void EventServer::tick_clock(Instant now) {
   if (ticking_ || now < tick_at_ || term_.journal.next_stamp() == 0) return;
-  tick_at_ = now + idle_tick_interval;
   ticking_ = true;
   term_.journal.write(RowChanges());
   term_.journal.after_apply([this] {
     ticking_ = false;
+    tick_at_ = term_.host.now() + idle_tick_interval;
     update(term_.host.now());
   });
 }

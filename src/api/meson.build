@@ -61,6 +61,7 @@ api_units = {
     'data/set_json.cpp',
     'data/watch_json.cpp',
     'data/watch_routes.cpp',
+    'data/history_route.cpp',
     'keys/batch_routes.cpp',
     'keys/execute.cpp',
     'keys/execute_set.cpp',

@@ -81,7 +81,8 @@ constexpr std::array table{
     Route{post, "/v1/query/{bucket}", query_users, run_query, querying, kv::query_size_max,
           query_headers},
     Route{get, "/v1/watch/{bucket}", allow::checked_by_handler(Verb::watch), watch_bucket,
-          "prefix since feed timeout values"},
+          "prefix since feed timeout values old marks"},
+    Route{get, "/v1/history/{bucket}", allow::bucket_member, get_bucket_history, "timeout"},
 
     Route{post, "/v1/txn/{bucket}",
           allow::checked_by_handler({Verb::read, Verb::write, Verb::remove, Verb::list}), run_txn,

@@ -1,6 +1,8 @@
 // What a shard's change log tells about its changes and itself (docs/internals/change-log.md).
 #pragma once
 
+#include "base/change_cause.hpp"
+
 #include <cstdint>
 
 namespace ouro::strong {
@@ -9,7 +11,7 @@ namespace ouro::strong {
 /// Feature::history.
 using Stamp = std::uint64_t;
 
-enum class ChangeCause : std::uint8_t { write, expiry, lease, restore, table_deleted };
+using ouro::ChangeCause;
 
 /// A shard whose clock stays further ahead of the wall time resets it.
 constexpr Stamp clock_lead_max = 60'000'000;

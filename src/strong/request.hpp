@@ -316,6 +316,11 @@ struct Watch {
   /// "now", "0" (the keys of one cut, then the changes after it) or a cursor for the same prefix.
   std::string since{};
   bool values = false;  ///< Changes carry the values that they wrote.
+  /// Report FeedMarks. From Feature::history on, "0" then lists the keys without a cut.
+  bool marks = false;
+  bool awaits_resolved = false;  ///< With `marks`: next() also returns for a new resolved stamp.
+  bool old = false;              ///< Changes carry what they replaced.
+  Stamp from = 0;  ///< Unless 0, in place of `since`: the changes with this stamp or a later one.
 };
 
 struct EventValue {
@@ -338,6 +343,20 @@ struct Change {
   /// Set on the last event of a shard's part of a transaction: resumes after this event.
   std::string cursor{};
   std::optional<EventValue> value{};  ///< If it exists and values were requested.
+  WallTime expires = 0;               ///< 0: never.
+  bool leased = false;
+  // The rest is unset in a first copy, and below Feature::history.
+  Stamp stamp = 0;
+  std::uint32_t home = 0;  ///< With `stamp`, it identifies the transaction.
+  ChangeCause cause = ChangeCause::write;
+  std::optional<OldValue> old{};  ///< If the key existed and old values were requested.
+};
+
+/// How far a feed has come.
+struct FeedMarks {
+  bool listed = false;  ///< The first copy has ended.
+  Stamp resolved = 0;   ///< Unless 0, all changes up to this stamp have been delivered.
+  Stamp clock = 0;      ///< No change before the cursor has a later stamp.
 };
 
 }  // namespace ouro::strong

@@ -7,6 +7,7 @@
 #include "strong/request.hpp"
 #include "strong/table_survey.hpp"
 
+#include <map>
 #include <memory>
 #include <stop_token>
 #include <string>
@@ -49,6 +50,7 @@ class Feed {
 
   /// The next changes as soon as there are any; none at the deadline. If that is within a second of
   /// resuming, the leaders are asked first, which can take two seconds more.
+  /// A first copy without a cut may take three seconds for a page, whatever the deadline.
   ///
   /// Failures are final: cursor_too_old; not_strong if the bucket was dropped; quorum_not_met if no
   /// leader with a quorum has confirmed one of its shards for 8 s; overloaded if too many feeds are
@@ -56,6 +58,9 @@ class Feed {
   virtual Task<Outcome<std::vector<Change>>> next(Instant deadline) = 0;
   /// Ends the current wait in next(), or else the next one.
   virtual void wake() = 0;
+  /// The marks that follow what next() has returned. `listed` and each `resolved` are reported
+  /// once.
+  virtual FeedMarks take_marks() = 0;
   /// Resumes after everything that next() has returned, on any node.
   virtual std::string cursor() const = 0;
 };
@@ -108,6 +113,8 @@ class Service {
 
   /// The deadline applies to this call only. The service outlives the feed.
   virtual Task<Outcome<std::unique_ptr<Feed>>> watch(Target target, Watch watch) = 0;
+  /// The extent of each shard's change log, by the shard's number.
+  virtual Task<Outcome<std::map<std::uint32_t, ShardHistory>>> history(Target target) = 0;
 };
 
 }  // namespace ouro::strong

@@ -133,8 +133,8 @@ Users expected_users(const Route& route, const Users& everybody) {
   if (path == "/" && !reads)
     return {"admin", "operator", "monitor", "archivist"};  // another bucket
   if (defines_bucket || path == "/v1/dynamodb/{bucket}" || path == "/v1/tables/{bucket}" ||
-      path == "/v1/shards/{bucket}" || path == "/v1/buckets/{bucket}/size" ||
-      path.starts_with("/v1/ring/locate")) {
+      path == "/v1/shards/{bucket}" || path == "/v1/history/{bucket}" ||
+      path == "/v1/buckets/{bucket}/size" || path.starts_with("/v1/ring/locate")) {
     granted.erase("neighbour");
     granted.erase("scraper");
     return granted;

@@ -40,6 +40,9 @@ class RefusingService : public Service {
     return refuse<HeldLocks>();
   }
   Task<Outcome<Listing>> list(Target, List) override { return refuse<Listing>(); }
+  Task<Outcome<std::map<std::uint32_t, ShardHistory>>> history(Target) override {
+    return refuse<std::map<std::uint32_t, ShardHistory>>();
+  }
   Task<Outcome<std::unique_ptr<Feed>>> watch(Target, Watch) override {
     return refuse<std::unique_ptr<Feed>>();
   }

@@ -27,6 +27,7 @@ class LiteralStrongFeed final : public strong::Feed {
     co_return batch;
   }
   void wake() override {}
+  strong::FeedMarks take_marks() override { return {}; }
   std::string cursor() const override { return "here"; }
 
  private:

@@ -17,6 +17,7 @@ class ChangeSource {
   /// Where the streams of the two kinds of bucket differ.
   struct StreamStyle {
     bool cursor_after_end = false;  ///< The event `end` is followed by a cursor.
+    bool resolves = false;  ///< next() reports ChangeBatch::resolved, but does not return for it.
   };
 
   virtual ~ChangeSource() = default;

@@ -29,7 +29,8 @@ struct ChangeBatch {
   WallTime clock = 0;     ///< In a strong bucket, the highest clock of the cursor's positions.
 };
 
-/// For each event "event: put|delete" and its data; "resync" and "end" where there is one.
+/// For each event "event: put|delete" and its data; "resync", "listed", "resolved" and "end" where
+/// there is one.
 std::string changes_events(const ChangeBatch& changes);
 
 /// "event: cursor", which is its own id: a browser that reconnects sends it by itself.

@@ -1,10 +1,12 @@
 #include "api/data/watch_request.hpp"
 
 #include "api/data/kv_terms.hpp"
+#include "runtime/time_text.hpp"
 
 #include <chrono>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace ouro::api {
@@ -25,8 +27,16 @@ std::optional<Problem> read_one(const std::string& name, const std::string& valu
     if (!terms.long_poll && value != "sse") return bad_parameter("feed must be sse or longpoll");
   }
   if (name == "values") return read_flag(name, value, terms.watch.values);
+  if (name == "old") return read_flag(name, value, terms.watch.old);
+  if (name == "marks") return read_flag(name, value, terms.watch.marks);
   if (name == "timeout") return read_timeout(value, timeout_ms_max, terms.timeout);
   return std::nullopt;
+}
+
+/// No cursor has a colon, or begins like a date.
+bool resembles_time(std::string_view since) {
+  return since.find(':') != since.npos ||
+         (since.find_first_not_of("0123456789") == 4 && since[4] == '-');
 }
 
 }  // namespace
@@ -40,6 +50,12 @@ Checked<WatchTerms> read_watch(const Call& call) {
     if (auto problem = read_one(name, value, terms)) return *std::move(problem);
   const std::string_view last = call.request.head.field("Last-Event-ID");
   if (!last.empty()) terms.watch.since = last;
+  if (resembles_time(terms.watch.since)) {
+    terms.watch.since_time = parse_rfc3339(terms.watch.since);
+    if (!terms.watch.since_time)
+      return bad_parameter(
+          "a time as since needs a UTC offset, as in 2027-01-05T14:00:00Z; write + as %2B");
+  }
   terms.watch.brief = terms.long_poll && terms.timeout < brief_timeout;
   return terms;
 }

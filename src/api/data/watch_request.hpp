@@ -13,8 +13,8 @@ struct WatchTerms {
   Duration timeout{};  ///< How long a long poll waits for the first change.
 };
 
-/// prefix, since, feed, values and timeout of the query. Last-Event-ID wins over `since`: a
-/// browser that reconnects repeats its first address, and says there how far it came.
+/// prefix, since, feed, values, old, marks and timeout of the query. Last-Event-ID wins over
+/// `since`: a browser that reconnects repeats its first address, and says there how far it came.
 Checked<WatchTerms> read_watch(const Call& call);
 
 }  // namespace ouro::api

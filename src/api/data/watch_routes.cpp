@@ -23,6 +23,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration heartbeat = 15s;
+constexpr Duration resolved_interval = 1s;
 // A cursor of a large ring has kilobytes: not after every change.
 constexpr Duration cursor_interval = 1s;
 constexpr Duration unsent_wait_max = 5s;
@@ -36,7 +37,7 @@ ReadDemand catch_up_demand(std::string_view bucket) {
 /// A watch of a strong bucket reads its first values while it opens. The reservation ends then,
 /// because the watch may be idle for long.
 Task<OpenedChanges> reserved_shard_changes(const Services& services, kv::Watch watch) {
-  const bool reads = watch.values && !watch.since.empty() && watch.since != "now";
+  const bool reads = (watch.values || watch.old) && !watch.since.empty() && watch.since != "now";
   Reservation memory(services.read_budget, reads ? catch_up_demand(watch.bucket) : ReadDemand());
   if (!memory.granted()) co_await memory.wait(watch.deadline);
   if (!memory.granted()) co_return problem_of(too_much_unsent());
@@ -48,8 +49,10 @@ Task<OpenedChanges> reserved_shard_changes(const Services& services, kv::Watch w
 /// Returns whether the values are large. Later watches then reserve for that size.
 bool report_large_values(const ChangeBatch& changes, ReadBudget& budget, std::string_view bucket) {
   std::size_t bytes = 0;
-  for (const WatchEvent& event : changes.events)
+  for (const WatchEvent& event : changes.events) {
     for (const kv::FoundValue& each : event.state.values) bytes += each.value.size();
+    if (event.state.old) bytes += event.state.old->value.size();
+  }
   if (bytes <= Unsent::small) return false;
   report_read_size(budget, catch_up_demand(bucket), bytes);
   return true;
@@ -81,8 +84,9 @@ class EventStream final : public HttpBodySource {
     if (said_all_) co_return SharedBytes();
     // Waiting before the read holds no values. The next ones may be small, so it never fails.
     if (was_large_ && !ended_) static_cast<void>(co_await await_unsent_room(unsent_, clock_));
+    const Duration longest = source_->style().resolves ? resolved_interval : heartbeat;
     // At first without waiting, so that the client has a cursor from the beginning.
-    const Duration wait = cursor_told_ && !ended_ ? heartbeat : Duration{};
+    const Duration wait = cursor_told_ && !ended_ ? longest : Duration{};
     ChangeBatch changes = co_await source_->next(wait);
     if (std::exchange(resync_, false)) changes.resync = true;
     ended_ = ended_ || !changes.ended.empty() || changes.problem;
@@ -119,7 +123,7 @@ class EventStream final : public HttpBodySource {
     if (!changes.ended.empty()) return source_->style().cursor_after_end;
     // An idle stream's cursor is a heartbeat that pages can see, and replaces one that would
     // expire.
-    if (ended_ || !cursor_told_ || changes.events.empty()) return true;
+    if (ended_ || !cursor_told_ || changes.events.empty() || changes.listed) return true;
     return moved_ && clock_.now() - *cursor_told_ >= cursor_interval;
   }
 
@@ -144,7 +148,7 @@ Task<HttpResponse> long_poll(const Call& call, ChangeSource& source, Duration ti
   const ChangeBatch changes = co_await source.next(timeout);
   if (auto lost = access.problem()) co_return problem_response(*lost, call.asked);
   // Changes go first. If the problem lasts, the client's next request meets it.
-  if (changes.problem && changes.events.empty() && !changes.resync)
+  if (changes.problem && changes.events.empty() && !changes.resync && !changes.listed)
     co_return problem_response(*changes.problem, call.asked);
   const Checked<std::string> cursor = co_await source.cursor();
   if (!cursor) co_return problem_response(cursor.error(), call.asked);
@@ -159,18 +163,27 @@ Task<HttpResponse> long_poll(const Call& call, ChangeSource& source, Duration ti
   co_return response;
 }
 
+std::optional<Problem> check_watch(const Call& call, const kv::Watch& watch,
+                                   const BucketKind& kind) {
+  if (auto denied = check_range(call, Verb::watch, watch.bucket, watch.prefix)) return denied;
+  // The events of a set name its members, which are its content.
+  if (watch.values || watch.old || kind.type == cluster::BucketType::set)
+    if (auto denied = check_range(call, Verb::read, watch.bucket, watch.prefix)) return denied;
+  if (!watch.old && !watch.since_time) return std::nullopt;
+  if (auto denied = check_range(call, Verb::history, watch.bucket, watch.prefix)) return denied;
+  if (kind.is_strong) return std::nullopt;
+  return Problem(400, "bad_parameter",
+                 "old=1 and a time as since apply only to buckets with conflict=strong");
+}
+
 }  // namespace
 
 Task<HttpResponse> watch_bucket(Call call) {
   Checked<WatchTerms> terms = read_watch(call);
   if (!terms) co_return problem_response(terms.error(), call.asked);
-  if (auto denied = check_range(call, Verb::watch, terms->watch.bucket, terms->watch.prefix))
-    co_return problem_response(*denied, call.asked);
   const BucketKind kind = bucket_kind(call.services, call.name.bucket);
-  // The events of a set name its members, which are its content.
-  if (terms->watch.values || kind.type == cluster::BucketType::set)
-    if (auto denied = check_range(call, Verb::read, terms->watch.bucket, terms->watch.prefix))
-      co_return problem_response(*denied, call.asked);
+  if (auto problem = check_watch(call, terms->watch, kind))
+    co_return problem_response(*problem, call.asked);
   const auto open = kind.is_strong ? reserved_shard_changes : replica_changes;
   OpenedChanges source = co_await open(call.services, terms->watch);
   // An EventSource can neither see a 410 nor drop its cursor.
@@ -178,6 +191,7 @@ Task<HttpResponse> watch_bucket(Call call) {
                       is_event_source(call.request.head);
   if (resync) {
     terms->watch.since = "now";
+    terms->watch.since_time.reset();
     source = co_await open(call.services, std::move(terms->watch));
   }
   if (!source) co_return problem_response(source.error(), call.asked);

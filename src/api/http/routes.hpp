@@ -39,6 +39,9 @@ Task<HttpResponse> run_batch(Call call);
 // watch_routes.cpp
 Task<HttpResponse> watch_bucket(Call call);
 
+// history_route.cpp
+Task<HttpResponse> get_bucket_history(Call call);
+
 // backup/backup_routes.cpp
 HttpResponse get_backup_info(const Call& call);
 Task<HttpResponse> get_backup_buckets(Call call);

@@ -33,6 +33,14 @@ WatchFailover::WatchFailover(Connection connection)
       node_(connection_.nodes.front()),
       client_({node_}, connection_.credentials) {}
 
+std::pair<std::string, std::string> WatchFailover::cluster_header() const {
+  return {"Ouro-Cluster", cluster_id_.empty() ? "*" : cluster_id_};
+}
+
+void WatchFailover::adopt_cluster(const client::Answer& answer) {
+  if (cluster_id_.empty()) cluster_id_ = answer.field("Ouro-Cluster");
+}
+
 void WatchFailover::discover() {
   using std::chrono::seconds;
   const auto now = std::chrono::steady_clock::now();
@@ -61,9 +69,12 @@ bool WatchFailover::read_members() {
   if (!answer || !answer->ok()) return false;
   const Json ring = Json::parse(answer->body, nullptr, false);
   if (!ring.contains("cluster") || !ring.at("cluster").is_string()) return false;
-  // Through a tunnel, a member's address can lead to another cluster.
-  const auto id = ring.at("cluster").get<std::string>();
-  if (position_ >= connection_.nodes.size() && id != cluster_id_) return false;
+  // Any address can lead to another cluster, for example through a tunnel.
+  auto id = ring.at("cluster").get<std::string>();
+  if (ring.contains("founding") && ring.at("founding").is_string())
+    id += "." + ring.at("founding").get<std::string>();
+  // A cluster that release 0.1.0 founded gets its founding id later.
+  if (!id.starts_with(cluster_id_)) return false;
   cluster_id_ = id;
   members_ = usable_members(ring, node_);
   for (const client::Endpoint& named : connection_.nodes)

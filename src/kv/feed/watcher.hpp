@@ -1,6 +1,7 @@
 // What changes in a bucket, as it happens?
 #pragma once
 
+#include "base/change_cause.hpp"
 #include "kv/request.hpp"
 #include "runtime/task.hpp"
 
@@ -12,8 +13,7 @@
 
 namespace ouro::kv {
 
-/// Why a key of a strong bucket changed.
-enum class ChangeCause : std::uint8_t { write, expiry, lease, restore, table_deleted };
+using ouro::ChangeCause;
 
 /// A key has changed. It tells the present state, not each one on the way there.
 struct ChangeEvent {

@@ -18,10 +18,14 @@ EventFanout::Place* place_in(EventFanout::Reader& reader, std::uint32_t shard) {
 }
 
 void append_matching(const EventGroup& group, std::string_view prefix, Events& out) {
-  EventGroup matching{group.count};
+  EventGroup matching{group.count, {}, group.stamp, group.home, group.clock, group.previous_clock};
   for (const KeyEvent& event : group.events)
     if (event.concerns(prefix)) matching.events.push_back(event);
   if (!matching.events.empty()) out.groups.push_back(std::move(matching));
+}
+
+std::size_t event_value_size(const EventValue& value) {
+  return value.content_type.size() + value.bytes.size() + value.meta.size();
 }
 
 }  // namespace
@@ -31,7 +35,7 @@ bool is_before(FeedPosition a, FeedPosition b) {
 }
 
 Events filter_events(const Events& events, std::string_view prefix) {
-  Events filtered{.position = events.position};
+  Events filtered{.position = events.position, .resolved = events.resolved};
   for (const EventGroup& group : events.groups) append_matching(group, prefix, filtered);
   return filtered;
 }
@@ -40,7 +44,8 @@ std::size_t memory_of(const EventGroup& group) {
   std::size_t bytes = sizeof group;
   for (const KeyEvent& event : group.events) {
     bytes += sizeof event + event.key.size();
-    if (event.value) bytes += event.value->content_type.size() + event.value->bytes.size();
+    if (event.value) bytes += event_value_size(*event.value);
+    if (event.old) bytes += event_value_size(event.old->value);
   }
   return bytes;
 }
@@ -50,12 +55,26 @@ EventFanout::EventFanout(std::uint32_t shards, std::size_t buffer_bytes)
 
 void EventFanout::restart(std::uint32_t shard, FeedPosition head) {
   if (shard >= buffers_.size()) buffers_.resize(shard + 1);
-  each_place(shard, [&](Reader& reader, Place& place) {
-    place.position = position(place);
-    place.behind = is_before(place.position, head);
+  each_place(shard, [this](Reader& /*reader*/, Place& place) { place.position = position(place); });
+  buffers_.at(shard) = {head, head.count, {}, 0};
+  each_place(shard, [this](Reader& reader, Place& place) {
+    advance(place, place.position);
+    require_verification(place);
     if (place.behind) reader.wake();
   });
-  buffers_.at(shard) = {head, head.count, {}, 0};
+}
+
+bool EventFanout::confirms(const Place& place) const {
+  const Buffer& buffer = buffers_.at(place.shard);
+  const FeedPosition& at = place.position;
+  if (buffer.head && buffer.head->count == at.count) return buffer.head->clock == at.clock;
+  const auto next = std::ranges::upper_bound(buffer.groups, at.count, {}, &EventGroup::count);
+  return next != buffer.groups.end() && next->count == at.count + 1 &&
+         next->previous_clock == at.clock;
+}
+
+void EventFanout::require_verification(Place& place) const {
+  if (place.position.clock != 0 && !confirms(place)) place.unverified = place.behind = true;
 }
 
 bool EventFanout::append(std::uint32_t shard, Events events) {
@@ -80,6 +99,7 @@ bool EventFanout::append(std::uint32_t shard, Events events) {
   };
   for (EventGroup& group : events.groups) {
     before_match.count = group.count - 1;
+    before_match.clock = group.previous_clock;
     for (const KeyEvent& event : group.events) {
       if (!event.is_marker())
         kv::find_prefix(by_prefix_, event.key, notify);
@@ -90,6 +110,7 @@ bool EventFanout::append(std::uint32_t shard, Events events) {
     buffer.groups.push_back(std::move(group));
   }
   buffer.head = events.position;
+  buffer.resolved = std::max(buffer.resolved, events.resolved);
   if (!events.groups.empty()) trim(buffer, events.groups.size());
   return matched;
 }
@@ -119,7 +140,11 @@ void EventFanout::trim(Buffer& buffer, std::size_t kept) const {
 
 void EventFanout::add(Reader& reader) {
   check(reader.id == 0 && std::ranges::is_sorted(reader.places, {}, &Place::shard));
-  for (Place& place : reader.places) advance(place, place.position);
+  for (Place& place : reader.places) {
+    const bool unverified = place.unverified;
+    advance(place, place.position);
+    if (unverified) require_verification(place);
+  }
   reader.id = ++last_id_;
   by_prefix_[reader.prefix].by_id.emplace(reader.id, &reader);
 }
@@ -140,18 +165,27 @@ FeedPosition EventFanout::position(const Place& place) const {
   return std::max(place.position, head(place.shard).value_or(place.position), is_before);
 }
 
+Stamp EventFanout::resolved(const Reader& reader) const {
+  check(!reader.places.empty());
+  Stamp lowest = std::numeric_limits<Stamp>::max();
+  for (const Place& place : reader.places)
+    lowest = std::min(lowest, std::max(place.resolved, place.behind ? 0 : resolved(place.shard)));
+  return lowest;
+}
+
 std::uint64_t EventFanout::gap(const Place& place) const {
   const Buffer& buffer = buffers_.at(place.shard);
   if (!place.behind) return 0;
   if (!buffer.head || place.position.recovered_era != buffer.head->recovered_era)
     return std::numeric_limits<std::uint64_t>::max();
-  return buffer.tail - std::min(buffer.tail, place.position.count);
+  if (place.position.count < buffer.tail) return buffer.tail - place.position.count;
+  return place.unverified && !confirms(place) ? 1 : 0;
 }
 
 Events EventFanout::read(const Place& place, std::string_view prefix) const {
   check(place.behind && gap(place) == 0);
   const Buffer& buffer = buffers_.at(place.shard);
-  Events events{.position = buffer.head.value_or(place.position)};
+  Events events{.position = buffer.head.value_or(place.position), .resolved = buffer.resolved};
   auto group =
       std::ranges::upper_bound(buffer.groups, place.position.count, {}, &EventGroup::count);
   for (; group != buffer.groups.end(); ++group) append_matching(*group, prefix, events);
@@ -162,6 +196,7 @@ void EventFanout::advance(Place& place, FeedPosition position) const {
   const std::optional<FeedPosition> end = head(place.shard);
   check(end.has_value());
   place.position = position;
+  place.unverified = false;
   place.behind = is_before(position, end.value_or(position));
 }
 

@@ -33,6 +33,10 @@ class EventFanout {
     FeedPosition position{};
     /// False: no event up to the shard's head concerns the reader, so it moves with the head.
     bool behind = false;
+    /// The position may be of an undone past. The reader has a gap until the buffer or the leader
+    /// confirms its clock.
+    bool unverified = false;
+    Stamp resolved = 0;  ///< Events::resolved of this position or an earlier one.
   };
   struct Reader {
     std::string prefix{};
@@ -48,6 +52,8 @@ class EventFanout {
   std::optional<FeedPosition> head(std::uint32_t shard) const {
     return shard < buffers_.size() ? buffers_[shard].head : std::nullopt;
   }
+  /// Events::resolved at the head.
+  Stamp resolved(std::uint32_t shard) const { return buffers_.at(shard).resolved; }
   /// Grows when a child is restarted.
   std::uint32_t shards() const { return static_cast<std::uint32_t>(buffers_.size()); }
   /// Empties the buffer and continues at `head`. Readers before that are behind, and are woken.
@@ -67,6 +73,8 @@ class EventFanout {
 
   /// The reader has seen all of its events up to here.
   FeedPosition position(const Place& place) const;
+  /// The reader has seen all of its events up to this stamp.
+  Stamp resolved(const Reader& reader) const;
   /// How many groups lie between a reader and the buffer: 0 if it is not behind or can read(), and
   /// the maximum if it is in an earlier era.
   std::uint64_t gap(const Place& place) const;
@@ -81,12 +89,16 @@ class EventFanout {
     std::uint64_t tail = 0;  // it has all groups after this count
     std::deque<EventGroup> groups;
     std::size_t bytes = 0;
+    Stamp resolved = 0;
   };
   struct Readers {
     std::map<std::uint64_t, Reader*> by_id;
     std::uint64_t last_append = 0;  // that has matched them
   };
 
+  /// Whether the buffer has the place's position, with the same clock.
+  bool confirms(const Place& place) const;
+  void require_verification(Place& place) const;
   void each_place(std::uint32_t shard, const std::function<void(Reader&, Place&)>& visit);
   /// Drops the oldest groups while the buffer is too large and has more than `kept`.
   void trim(Buffer& buffer, std::size_t kept) const;

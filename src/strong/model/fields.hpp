@@ -115,6 +115,7 @@ void fields(auto& io, HeldLocks& v) { io(v.locks, v.more); }
 void fields(auto& io, Listed& v) { io(v.key, v.value, v.size); }
 void fields(auto& io, Cursor& v) {
   io(v.version, v.first_era, v.scope, v.next, v.pins, v.positions);
+  io.added_in(stamped_format, v.copying, v.pinned_at, v.from, v.resolved);
   if (io.trailing(!v.splits.empty())) io(v.splits);
 }
 

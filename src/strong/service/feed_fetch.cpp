@@ -16,19 +16,46 @@ constexpr std::size_t fetch_weight_min = 8;
 constexpr std::uint64_t shared_gap_max = 2048;
 /// A leader may know a position that it has not applied yet.
 constexpr Duration unapplied_pause = std::chrono::milliseconds(10);
+/// Half of the time for which the changes after a cut are kept, in microseconds.
+constexpr WallTime pinned_copy_time_max = event_retention_ms * 1000 / 2;
+
+void unpin_copy(Subscription& subscription, const List& list, Cursor& cursor) {
+  release_cut(subscription.client(), subscription.route(), list, cursor);
+  cursor.pins.clear();
+  cursor.copying = true;
+}
 
 Task<Outcome<void>> fetch_page(Subscription& subscription, FeedFetch& fetch, Instant deadline) {
+  ShardClient& client = subscription.client();
+  Cursor& cursor = fetch.cursor;
   const List list{.prefix = fetch.prefix, .values = subscription.values()};
-  if (fetch.cursor.pins.empty()) {
-    const Outcome<void> taken = co_await take_cut(subscription.client(), subscription.route(), list,
-                                                  fetch.cursor, deadline);
+  const WallTime now = client.clock().wall();
+  if (cursor.pins.empty() && !cursor.copying) {
+    const Outcome<void> taken =
+        co_await take_cut(client, subscription.route(), list, cursor, deadline);
     if (!taken) co_return taken;
+    if (fetch.may_unpin) cursor.pinned_at = now;
   }
-  Cursor advanced = fetch.cursor;
-  Outcome<Page> page =
-      co_await read_page(subscription.client(), subscription.route(), list, advanced, deadline);
+  const WallTime age = std::max(now, cursor.pinned_at) - std::min(now, cursor.pinned_at);
+  if (fetch.may_unpin && !cursor.copying && age >= pinned_copy_time_max)
+    unpin_copy(subscription, list, cursor);
+  Cursor advanced = cursor;
+  Outcome<Page> page = co_await read_page(client, subscription.route(), list, advanced, deadline);
+  if (!page && page.error().code == FailureCode::cursor_too_old && fetch.may_unpin) {
+    unpin_copy(subscription, list, cursor);
+    advanced = cursor;
+    page = co_await read_page(client, subscription.route(), list, advanced, deadline);
+  }
   if (!page) co_return page.error();
-  fetch.page = std::move(*page);
+  const WallTime read_at = client.clock().wall();
+  if (cursor.copying) {
+    const PollCall latest;
+    Outcome<ShardPolls> polls =
+        co_await poll_shards(client, subscription.route(), fetch.prefix, latest, deadline);
+    if (!polls) co_return polls.error();
+    fetch.after_page = std::move(*polls);
+  }
+  fetch.page.emplace(std::move(*page), list.values, read_at);
   co_return Outcome<void>();
 }
 
@@ -40,7 +67,8 @@ Task<Outcome<void>> fetch_gaps(Subscription& subscription, FeedFetch& fetch, Ins
   std::vector<bool> unfiltered;
   for (const FeedFetch::Gap& gap : fetch.gaps) {
     unfiltered.push_back(fetch.prefix.empty() || fanout.gap(gap.place) <= shared_gap_max);
-    const PollCall request{gap.place.position, unfiltered.back() ? "" : fetch.prefix, 0};
+    PollCall request{gap.place.position, unfiltered.back() ? "" : fetch.prefix, 0};
+    if (fetch.resolves) request.resolve = 0;
     calls.push_back(subscription.poll_call(gap.place.shard, request, deadline));
   }
   std::vector<ShardResponse> responses = co_await subscription.client().call_all(std::move(calls));

@@ -1,7 +1,10 @@
-// What a feed reads by itself: the keys of a cut, and events that the subscription's buffer lacks.
+// What a feed reads by itself: the keys of its first copy, and events that the subscription's
+// buffer lacks.
 #pragma once
 
+#include "strong/model/copy_page.hpp"
 #include "strong/model/cursors.hpp"
+#include "strong/service/log_survey.hpp"
 #include "strong/service/subscription.hpp"
 
 #include <cstddef>
@@ -21,13 +24,17 @@ struct FeedFetch {
   };
 
   std::string prefix{};
-  /// If there are none, the page at `cursor` is read. If that has no pins, a cut is taken first.
+  /// If there are none, the page at `cursor` is read. If its copy has not begun, a cut is taken
+  /// first.
   std::vector<Gap> gaps{};
   Cursor cursor{};
   Timer* waiter = nullptr;  ///< Woken at the end. Null once the feed is gone.
+  bool may_unpin = false;   ///< If the cut is lost or old, `cursor` goes on without it.
+  bool resolves = false;    ///< The feed reports resolved stamps.
 
   bool done = false;
-  std::optional<Page> page{};
+  std::optional<CopyPage> page{};
+  ShardPolls after_page{};           ///< Without a cut: positions that the page is not ahead of.
   std::optional<Failure> failure{};  ///< Final for the feed.
 };
 

@@ -7,6 +7,7 @@
 #include "strong/model/index/where.hpp"
 #include "strong/service/index_queries.hpp"
 #include "strong/service/listing.hpp"
+#include "strong/service/log_survey.hpp"
 #include "strong/service/shard_client.hpp"
 #include "strong/service/shard_feed.hpp"
 #include "strong/service/table_census.hpp"
@@ -179,6 +180,10 @@ class RoutingService final : public LoopService {
     if (auto failure = route->check_restore(watch.prefix))
       return failed<std::unique_ptr<Feed>>(std::move(*failure));
     return open_feed(subscriptions_, std::move(*route), std::move(watch), target.deadline);
+  }
+
+  Task<Outcome<std::map<std::uint32_t, ShardHistory>>> history(Target target) override {
+    return survey_history(client_, std::move(target.bucket), target.deadline);
   }
 
   Task<Outcome<kv::QueryPage>> query(Target target, IndexQuery query) override {

@@ -52,11 +52,12 @@ class Subscription::Confirmation {
   std::shared_ptr<Subscription> owner_;
 };
 
-Subscription::Subscription(ShardClient& client, BucketRoute route, bool values)
+Subscription::Subscription(ShardClient& client, BucketRoute route, bool values, bool old)
     : client_(client),
       clock_(client.clock()),
       route_(std::move(route)),
       values_(values),
+      old_(old),
       fanout_(route_.layout.first_shards, event_buffer_bytes),
       fetches_(fetch_calls_max, waiting_fetches_max),
       shards_(route_.layout.first_shards) {}
@@ -73,6 +74,11 @@ void Subscription::unfollow(const Shards& shards) {
     --shards_[shard].followers;
     shards_[shard].recently_followed = true;
   }
+}
+
+void Subscription::remove_resolver() {
+  --resolvers_;
+  resolve_until_ = clock_.now() + subscription_linger;
 }
 
 Task<void> Subscription::keep_alive(std::shared_ptr<Subscription> self, Task<void> task) {
@@ -159,6 +165,7 @@ Task<void> Subscription::run_polls(std::uint32_t shard) {
     const Instant deadline =
         std::min(now + feed_call_timeout, now < alarm ? alarm : Instant::max());
     if (now >= alarm) fanout_.wake_readers(shard);
+    if (resolvers_ > 0 || now < resolve_until_) request.resolve = fanout_.resolved(shard);
     Outcome<Events> events = co_await poll(shard, request, deadline);
     Duration pause{};
     if (events) {
@@ -210,6 +217,7 @@ Task<Outcome<Events>> Subscription::poll(std::uint32_t shard, PollCall request, 
 
 LeaderCall Subscription::poll_call(std::uint32_t shard, PollCall request, Instant deadline) const {
   request.values = values_;
+  request.old = old_;
   return {route_.address(shard), route_.encode(request), RetryState::Kind::read, deadline};
 }
 
@@ -241,12 +249,12 @@ Failure Subscription::unconfirmed(std::uint32_t shard) const {
               " that has a quorum; resume from the last cursor, on another node if possible"};
 }
 
-std::shared_ptr<Subscription> Subscriptions::of(const BucketRoute& route, bool values) {
-  const std::pair key(route.first_era, values);
+std::shared_ptr<Subscription> Subscriptions::of(const BucketRoute& route, bool values, bool old) {
+  const std::tuple key(route.first_era, values, old);
   if (const auto found = by_bucket_.find(key); found != by_bucket_.end())
     if (auto running = found->second.lock(); running && !running->failure()) return running;
   std::erase_if(by_bucket_, [](const auto& each) { return each.second.expired(); });
-  auto created = std::make_shared<Subscription>(client_, route, values);
+  auto created = std::make_shared<Subscription>(client_, route, values, old);
   by_bucket_[key] = created;
   return created;
 }

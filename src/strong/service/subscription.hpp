@@ -11,7 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <utility>
+#include <tuple>
 #include <vector>
 
 namespace ouro::strong {
@@ -28,7 +28,7 @@ class Subscription final : public std::enable_shared_from_this<Subscription> {
  public:
   using Shards = std::vector<std::uint32_t>;
 
-  Subscription(ShardClient& client, BucketRoute route, bool values);
+  Subscription(ShardClient& client, BucketRoute route, bool values, bool old);
 
   ShardClient& client() const { return client_; }
   const BucketRoute& route() const { return route_; }
@@ -46,6 +46,10 @@ class Subscription final : public std::enable_shared_from_this<Subscription> {
   /// so that a series of long polls shares one subscription.
   void follow(const Shards& shards);
   void unfollow(const Shards& shards);
+  /// Idle leaders advance their resolved stamps until ten seconds after the last such reader has
+  /// left.
+  void add_resolver() { ++resolvers_; }
+  void remove_resolver();
   /// Polls a followed shard from `position` on, unless it has a head already.
   void start_polls(std::uint32_t shard, FeedPosition position);
 
@@ -96,6 +100,9 @@ class Subscription final : public std::enable_shared_from_this<Subscription> {
   Clock& clock_;
   BucketRoute route_;
   const bool values_;
+  const bool old_;
+  std::size_t resolvers_ = 0;
+  Instant resolve_until_ = Instant::min();
   EventFanout fanout_;
   LoopSemaphore fetches_;
   std::deque<Shard> shards_;  // by number; pollers keep references while it grows
@@ -104,17 +111,16 @@ class Subscription final : public std::enable_shared_from_this<Subscription> {
   std::optional<Failure> failure_;
 };
 
-/// The subscriptions of one data loop, one for each bucket that is watched there without values,
-/// and one for each that is watched with them.
+/// The subscriptions of one data loop, one for each bucket and choice of values and old values.
 class Subscriptions {
  public:
   explicit Subscriptions(ShardClient& client) : client_(client) {}
 
-  std::shared_ptr<Subscription> of(const BucketRoute& route, bool values);
+  std::shared_ptr<Subscription> of(const BucketRoute& route, bool values, bool old);
 
  private:
   ShardClient& client_;
-  std::map<std::pair<Era, bool>, std::weak_ptr<Subscription>> by_bucket_;
+  std::map<std::tuple<Era, bool, bool>, std::weak_ptr<Subscription>> by_bucket_;
 };
 
 }  // namespace ouro::strong

@@ -1,0 +1,76 @@
+#include "strong/service/log_survey.hpp"
+
+#include "runtime/coroutine.hpp"
+
+#include <utility>
+#include <vector>
+
+namespace ouro::strong {
+namespace {
+
+template <class Response>
+Task<Outcome<std::map<std::uint32_t, Response>>> ask_current_shards(ShardClient& client,
+                                                                    BucketRoute route,
+                                                                    std::string prefix,
+                                                                    ShardRequest request,
+                                                                    Instant deadline) {
+  std::vector<std::uint32_t> shards;
+  std::vector<ShardResponse> responses;
+  client.refresh(route);
+  do {
+    shards = route.layout.shards_of(prefix);
+    std::vector<LeaderCall> calls;
+    calls.reserve(shards.size());
+    for (const std::uint32_t shard : shards)
+      calls.push_back(
+          {route.address(shard), route.encode(request), RetryState::Kind::read, deadline});
+    responses = co_await client.call_all(std::move(calls));
+  } while (client.refresh(route));
+  std::map<std::uint32_t, Response> by_shard;
+  for (std::size_t at = 0; at < shards.size(); ++at) {
+    Outcome<Response> response = expect_response<Response>(std::move(responses[at]));
+    if (!response) co_return response.error();
+    by_shard.emplace(shards[at], std::move(*response));
+  }
+  co_return by_shard;
+}
+
+}  // namespace
+
+Task<Outcome<ShardPolls>> poll_shards(ShardClient& client, BucketRoute route, std::string prefix,
+                                      PollCall request, Instant deadline) {
+  return ask_current_shards<Events>(client, std::move(route), std::move(prefix), std::move(request),
+                                    deadline);
+}
+
+Task<Outcome<void>> seek_cursor(ShardClient& client, BucketRoute route, std::string prefix,
+                                Cursor& cursor, Instant deadline) {
+  // All shards are asked, because the prefix may have been in another one at that time.
+  const PollCall request{.since = cursor.from};
+  const Outcome<ShardPolls> polls = co_await poll_shards(client, route, "", request, deadline);
+  if (!polls) co_return polls.error();
+  KeyLayout layout = route.layout.with({});
+  for (const auto& [shard, found] : *polls)
+    if (!found.unborn) layout.learn(shard);
+  cursor.splits = layout.splits;
+  for (const std::uint32_t shard : layout.shards_of(prefix)) {
+    const auto found = polls->find(shard);
+    // After a clock reset, a shard can seem older than one that split off before it.
+    if (found == polls->end() || found->second.unborn) co_return events_gone();
+    cursor.positions.push_back(found->second.position);
+  }
+  co_return Outcome<void>();
+}
+
+Task<Outcome<std::map<std::uint32_t, ShardHistory>>> survey_history(ShardClient& client,
+                                                                    std::string bucket,
+                                                                    Instant deadline) {
+  const Outcome<BucketRoute> route = client.route(bucket);
+  if (!route) co_return route.error();
+  if (auto failure = route->check_level("the history of a bucket", Feature::history))
+    co_return *failure;
+  const ShardRequest request = HistoryCall();
+  co_return co_await ask_current_shards<ShardHistory>(client, *route, "", request, deadline);
+}
+
+}  // namespace ouro::strong

@@ -99,6 +99,7 @@ nav:
           - reference/guarantees.md
           - reference/types.md
           - reference/strong-buckets.md
+          - reference/watches.md
           - reference/queries.md
           - reference/dynamodb.md
       - Clients:

@@ -484,7 +484,7 @@ paths:
       tags: [scans]
       summary: Watch the changes of a bucket that has the watch property
       description: |
-        The events are put, delete, cursor, resync, end and error. The data of put and delete is a WatchEvent. Each change is
+        The events are put, delete, cursor, resync, end and error, and with marks=1 listed and resolved. The data of put, delete and the marks is a WatchEvent. Each change is
         delivered at least once, in order per key. A cursor works on any node; one that is too old is rejected with 410.
         A strong bucket delivers every change exactly once, without a context, in order per shard.
         Events of a typed bucket have no context, and a set has one event per member.
@@ -494,10 +494,12 @@ paths:
         200 and an error event instead of 429 or 5xx, and a resync event instead of 410.
       parameters:
         - { name: prefix, in: query, schema: { type: string } }
-        - { name: since, in: query, schema: { type: string }, description: "now, 0 (all existing keys first) or a cursor." }
+        - { name: since, in: query, schema: { type: string }, description: "now, 0 (all existing keys first) or a cursor. In a strong bucket also an RFC 3339 time with a UTC offset, which needs the verb history." }
         - { name: feed, in: query, schema: { enum: [sse, longpoll] }, example: longpoll }
         - { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" }, example: "500", description: "Milliseconds that a long poll waits, up to 600000; default 55000." }
-        - { name: values, in: query, schema: { enum: ["0", "1"] }, description: "Put events carry value and content_type, or values if the key has siblings. Needs the verb read as well. A strong bucket keeps the value of each event for ten minutes, or up to 256 MiB per shard; an older cursor gives 410." }
+        - { name: values, in: query, schema: { enum: ["0", "1"] }, description: "Put events carry value and content_type, or values if the key has siblings. Needs the verb read as well. A strong bucket keeps the value of each event for the bucket's history, or up to history_mib per shard; an older cursor gives 410." }
+        - { name: old, in: query, schema: { enum: ["0", "1"] }, description: "Events carry what they replaced. Needs a strong bucket with old_values, and the verbs read and history." }
+        - { name: marks, in: query, schema: { enum: ["0", "1"] }, description: "Adds the event listed, which ends the first copy, and in a strong bucket resolved, up to whose time all changes were delivered." }
         - { name: Last-Event-ID, in: header, schema: { type: string } }
       responses:
         "200":
@@ -516,6 +518,45 @@ paths:
                   ended: { type: string, description: Why no more events follow. }
                   cursor: { type: string, description: The since of the next request. }
               example: { events: [{ event: put, key: ann, etag: 9f2c41d07be35a68, context: AQEDc2VlbgI }], resync: false, cursor: AgABbm93 }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+
+  /v1/history/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    get:
+      operationId: get_bucket_history
+      tags: [scans]
+      summary: Show how many of a bucket's changes are retained
+      description: For an eventual bucket, the figures are those of the responding node. A strong bucket needs feature level 6.
+      parameters: [{ $ref: "#/components/parameters/timeout" }]
+      responses:
+        "200":
+          description: The extent of the change log.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [bucket, history, history_mib, bytes, short]
+                properties:
+                  bucket: { type: string }
+                  history: { type: integer, description: "Seconds; 0 if unset." }
+                  history_mib: { type: integer }
+                  <<: &log_extent
+                    oldest: { $ref: "#/components/schemas/Time" }
+                    bytes: { type: integer }
+                    short: { type: boolean, description: Changes were dropped before their time. }
+                  shards:
+                    type: array
+                    items:
+                      type: object
+                      required: [shard, first, last, bytes, short]
+                      properties:
+                        shard: { type: integer }
+                        parent: { type: integer, description: The shard that it split from. }
+                        first: { type: integer, description: "The oldest retained position; last + 1 if there is none." }
+                        last: { type: integer }
+                        <<: *log_extent
+              example: { bucket: orders, history: 86400, history_mib: 8192, oldest: "2027-01-05T14:00:00.000000Z", bytes: 4096, short: false }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -2185,7 +2226,7 @@ components:
       type: object
       required: [event]
       properties:
-        event: { enum: [put, delete], description: "In a stream, this is the name of the event instead of a field of its data." }
+        event: { enum: [put, delete, listed, resolved], description: "In a stream, this is the name of the event instead of a field of its data." }
         key: { type: string }
         key_base64: { type: string }
         member: { type: string, description: "In a set bucket, the member that was added or removed." }
@@ -2197,6 +2238,13 @@ components:
           value_base64: { type: string }
           content_type: { type: string }
           content_type_base64: { type: string }
+          expires: { $ref: "#/components/schemas/Time" }
+          meta: { type: object, additionalProperties: { type: string } }
+          meta_base64: { type: string }
+        time: { type: string, format: date-time, description: "In a strong bucket, the commit stamp or the resolved stamp, with six decimals. Absent in a first copy." }
+        txn: { type: string, description: The same in all events of one transaction. }
+        cause: { enum: [write, expiry, lease, restore, table_deleted] }
+        old: { type: object, required: [etag], properties: *version, description: "With old=1, what was replaced. Absent if the key did not exist." }
         values: { type: array, items: { type: object, required: [etag], properties: *version }, description: "With values=1, the siblings, in place of value and content_type." }
     IndexDefinition:
       type: object
@@ -2522,6 +2570,10 @@ components:
         sloppy: { type: boolean }
         require_context: { type: boolean, description: A write to an existing key must have an Ouro-Context. }
         watch: { type: boolean, description: Whether the bucket can be watched. }
+        history: { type: integer, minimum: 0, description: "Seconds for which changes are kept: 600 to 35 days in a strong bucket, or to one day in others; 0 unsets it. Turns watch on. This and the next three need feature level 6, and are reported only if set." }
+        history_mib: { type: integer, minimum: 0, maximum: 1048576, description: "Bounds the retained changes of each shard, or of an eventual bucket on each node. 0: 8192 with history, otherwise 256." }
+        old_values: { type: boolean, description: The changes of a strong bucket keep what they replaced. Turns watch on. }
+        aws_settings: { enum: [enforce, record], description: "For type dynamodb: record accepts a table's encryption and recovery settings even if the cluster does not meet them." }
         ttl: { type: integer, minimum: 0, description: "The TTL in seconds of writes without Ouro-TTL; 0 means no expiry." }
         siblings_max: { type: integer, minimum: 1 }
         value_max: { type: integer, minimum: 1 }

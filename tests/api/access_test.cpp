@@ -260,6 +260,8 @@ TEST_CASE("the key, range or prefix that is executed is the one that is authoriz
        {"", "?prefix=t1", "?start=t1/", "?start=t1/&end=t11", "?end=t10", "?prefix=t1/&values=1"})
     CHECK(node.get("lister", std::string("/v1/kv/b") + query) == 403);
   CHECK(node.get("watcher", "/v1/watch/b?prefix=t") == 403);
+  CHECK(node.get("watcher", "/v1/watch/b?prefix=t1/&old=1") == 403);
+  CHECK(node.get("watcher", "/v1/watch/b?prefix=t1/&since=2027-01-05T14:00:00Z") == 403);
   CHECK_FALSE(node.coordinator.got.has_value());
   CHECK(node.lister.asked.empty());
   CHECK_FALSE(node.watcher.asked.has_value());

@@ -1,8 +1,9 @@
 // Conditional transfers between ten accounts. Every read of all accounts, by a transaction, a
-// snapshot list or a backup, must show the same total and no overdraft. Transfers are retried with
-// idempotency keys, and a counter per client shows that none is applied twice.
+// snapshot list, a backup or a mirror, must show the same total and no overdraft. Transfers are
+// retried with idempotency keys, and a counter per client shows that none is applied twice.
 #include "runtime/backup_records.hpp"
 #include "runtime/url.hpp"
+#include "tests/consistency/feed_mirror.hpp"
 #include "tests/consistency/rest_client.hpp"
 
 #include <utility>
@@ -12,7 +13,11 @@ namespace {
 
 class BankWorkload final : public Workload {
  public:
-  explicit BankWorkload(RestClient& client) : client_(client) {}
+  explicit BankWorkload(RestClient& client)
+      : client_(client),
+        mirror_(client, "account/", [this](const Values& balances, const std::string& reader) {
+          audit(balances, reader);
+        }) {}
 
   Task<void> prepare() override {
     Json body;
@@ -25,7 +30,11 @@ class BankWorkload final : public Workload {
   }
 
   Task<bool> step(unsigned client) override {
-    const std::uint64_t choice = client_.random().below(6);
+    const std::uint64_t choice = client_.random().below(7);
+    if (choice == 6 && has_stamps() && !mirror_.is_polling()) {
+      if (client_.random().one_in(20)) mirror_.restart();
+      return mirror_.poll();
+    }
     if (choice == 5 && !std::exchange(backup_.reading, true)) return read_backup_page();
     if (choice == 0) return audit_by_transaction();
     return choice == 1 ? audit_by_snapshot() : transfer("transfers/" + std::to_string(client));
@@ -34,6 +43,7 @@ class BankWorkload final : public Workload {
   Task<void> verify() override {
     const Values balances = co_await client_.final_snapshot("account/");
     audit(balances, "the final snapshot");
+    if (has_stamps()) co_await mirror_.verify(balances);
     const Values counters = co_await client_.final_snapshot("transfers/");
     for (const auto& [name, count] : transfers_) {
       const std::int64_t stored = counters.contains(name) ? std::stoll(counters.at(name)) : 0;
@@ -57,6 +67,10 @@ class BankWorkload final : public Workload {
   };
 
   static std::string account(std::uint64_t number) { return "account/" + std::to_string(number); }
+
+  bool has_stamps() {
+    return client_.facts().created_with_watch && client_.facts().reaches_level_4;
+  }
 
   void audit(const Values& balances, const std::string& reader) {
     std::int64_t excess = 0;
@@ -134,6 +148,7 @@ class BankWorkload final : public Workload {
   }
 
   RestClient& client_;
+  FeedMirror mirror_;
   std::map<std::string, Count> transfers_;
   Backup backup_;
 };

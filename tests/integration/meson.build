@@ -103,6 +103,7 @@ other_tests = [
   'strong_disk',
   'strong_queries',
   'strong_split_watch',
+  'watch_history',
   'text',
   'told',
   'trace',

@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
 """`ouro watch` behind fault proxies: how it leaves a node that fails."""
 import json
+import pathlib
+import tempfile
 
-from cluster import ClusterTest, main, run_ouro, wait_until
+from cluster import Cluster, ClusterTest, main, run_ouro, wait_until
 from fault_proxy import FaultProxy
 from watch_command import WatchCommand
 
@@ -85,6 +87,21 @@ class Failover(ClusterTest):
         for words in (["get", "strong", "ready"], ["add", "strong", "sum", "1"]):
             self.assertEqual(run_ouro(*words, "--node", failing.url).returncode, 5)
             self.assertEqual(run_ouro(*words, "--node", f"{failing.url},{working.url}").returncode, 0)
+
+    def test_it_skips_a_named_node_of_another_cluster(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        other = Cluster(pathlib.Path(directory.name) / "other", 1).start()
+        self.addCleanup(other.stop)
+        foreign = FaultProxy(other.nodes[0])
+        self.addCleanup(foreign.stop)
+        for discover in (False, True):
+            foreign.script("pass*", POLLS)
+            watch = self.watch("eventual", self.proxy("pass no_quorum*"), foreign, self.proxy("pass*"),
+                               discover=discover)
+            self.wait_for_polls(foreign, 1)
+            self.put("eventual", f"own-{discover}")
+            watch.expect(f"own-{discover}")
 
     def test_a_final_error_is_not_retried(self):
         first, second = self.proxy("forbid*"), self.proxy("pass*")

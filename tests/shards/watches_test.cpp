@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 
 namespace ouro::strong::watches_test {
 
@@ -22,6 +23,9 @@ struct Watcher {
   std::vector<Change> changes{};
   std::optional<Failure> failure{};
   Duration timeout = 5s;  ///< For opening it.
+  bool marks = false;
+  Duration pause{};  ///< After each batch.
+  unsigned listed = 0;
 
   std::string state() const { return failure ? std::string(name(failure->code)) : "ok"; }
 };
@@ -33,7 +37,7 @@ Task<void> follow(Service& service, Clock& clock, std::shared_ptr<Watcher> watch
   while (!watcher->stopped) {
     if (!feed) {
       Target target{"s", clock.now() + watcher->timeout};
-      Watch watch{watcher->prefix, watcher->cursor};
+      Watch watch{.prefix = watcher->prefix, .since = watcher->cursor, .marks = watcher->marks};
       auto opened = co_await service.watch(std::move(target), std::move(watch));
       if (!opened) watcher->failure = opened.error();
       if (!opened) co_return;
@@ -49,7 +53,9 @@ Task<void> follow(Service& service, Clock& clock, std::shared_ptr<Watcher> watch
     if (!changes) watcher->failure = changes.error();
     if (!changes) co_return;
     watcher->changes.insert(watcher->changes.end(), changes->begin(), changes->end());
+    if (feed->take_marks().listed) ++watcher->listed;
     if (polls) feed.reset();
+    if (watcher->pause > 0s) co_await sleep_until(clock, clock.now() + watcher->pause);
   }
 }
 
@@ -299,6 +305,56 @@ TEST_CASE("links that take 300 ms each way raise no alarm") {
   for (const auto& watcher : watchers) {
     CHECK(watcher->state() == "ok");
     CHECK(watcher->changes.size() >= stage.acknowledged());
+  }
+}
+
+/// Requires that no key goes back to an earlier version, or repeats one.
+std::map<std::string, Revision> mirror_of(const Watcher& watcher) {
+  std::map<std::string, Revision> mirror;
+  for (const Change& change : watcher.changes) {
+    if (change.exists)
+      REQUIRE(std::exchange(mirror[change.key], change.etag) < change.etag);
+    else
+      mirror.erase(change.key);
+  }
+  return mirror;
+}
+
+TEST_CASE("a slow first copy survives writes and elections, with and without marks") {
+  constexpr std::uint64_t keys = 3500;
+  Stage stage(4);
+  std::map<std::string, Revision> stored;
+  for (std::uint64_t first = 0; first < keys; first += 50) {
+    Txn txn;
+    for (std::uint64_t i = first; i < first + 50; ++i)
+      txn.then.push_back({Operation::Kind::put, std::to_string(i)});
+    const Outcome<TxnResult> result = stage.execute_txn(n1, txn);
+    REQUIRE(result.has_value());
+    for (std::size_t i = 0; i < txn.then.size(); ++i)
+      stored[txn.then[i].key] = result->results.at(i).value.etag;
+  }
+  const NodeId leader = stage.leader(), at = stage.any(leader);
+  Watchers watchers;
+  for (const bool marks : {false, true})
+    watchers.push_back(
+        stage.watch(at, {.prefix = "", .cursor = "0", .poll = 1ms, .marks = marks, .pause = 20s}));
+  stage.sim.kill(leader);
+  stage.pass(10s);
+  SeededRandom random(1);
+  for (int round = 0; round < 600; ++round) {
+    const std::string key = std::to_string(random.below(keys + 500));
+    if (random.one_in(3) && stored.erase(key) > 0)
+      REQUIRE(stage.execute(at, {Operation::Kind::remove, key}).has_value());
+    else
+      stored[key] = stage.put(key, "v");
+    stage.pass(100ms);
+  }
+  for (const auto& watcher : watchers) watcher->pause = 1s;
+  stage.pass(30s);
+  for (const auto& watcher : watchers) {
+    CHECK(watcher->state() == "ok");
+    CHECK((mirror_of(*watcher) == stored));
+    CHECK(watcher->listed == (watcher->marks ? 1U : 0U));
   }
 }
 

@@ -112,6 +112,42 @@ TEST_CASE("a restart leaves readers where they were") {
   CHECK(stage.fanout.gap(reader.places[0]) > 0);
 }
 
+TEST_CASE("only the leader can serve a position whose clock differs from the buffer's") {
+  Stage stage;
+  Events events = events_after(10, {"a"});
+  events.groups[0].previous_clock = 100;
+  events.groups[0].clock = events.position.clock = 110;
+  stage.fanout.append(0, events);
+  const auto gap_at = [&stage](std::uint64_t count, Stamp clock) {
+    stage.readers.push_back({"", {{.position = {0, count, clock}, .unverified = true}}, [] {}});
+    stage.fanout.add(stage.readers.back());
+    return stage.fanout.gap(stage.readers.back().places[0]);
+  };
+  CHECK(gap_at(10, 100) == 0);
+  CHECK(gap_at(11, 110) == 0);
+  CHECK(gap_at(10, 0) == 0);
+  CHECK(gap_at(10, 99) > 0);
+  CHECK(gap_at(11, 109) > 0);
+  CHECK(gap_at(12, 120) > 0);
+}
+
+TEST_CASE("a reader is resolved up to its slowest shard, once it has read its events") {
+  Stage stage;
+  stage.fanout.restart(1, {});
+  EventFanout::Reader reader{"a", {{0, {0, 10}}, {1, {}}}, [] {}};
+  stage.fanout.add(reader);
+  Events events = events_after(10, {"a"});
+  events.resolved = 50;
+  stage.fanout.append(0, events);
+  stage.fanout.append(1, {.resolved = 40});
+  CHECK(stage.fanout.resolved(reader) == 0);
+  stage.fanout.advance(reader.places[0], events.position);
+  CHECK(stage.fanout.resolved(reader) == 40);
+  stage.fanout.append(1, {.resolved = 60});
+  CHECK(stage.fanout.resolved(reader) == 50);
+  stage.fanout.remove(reader);
+}
+
 TEST_CASE("a deposed leader does not report that nothing has happened") {
   FakeBucket bucket(1, true);
   const PollCall poll{got<Events>(bucket.start(0, PollCall{})).position, "", 100};

@@ -5,6 +5,7 @@ suites += {'strong': [
     'encoding_test.cpp',
     'evaluate_test.cpp',
     'event_fanout_test.cpp',
+    'copy_page_test.cpp',
     'expiry_test.cpp',
     'fake_bucket.cpp',
     'fake_term.cpp',

@@ -25,7 +25,6 @@ constexpr bool is_known(Operation::Returns returns) {
   return returns <= Operation::Returns::updated_new;
 }
 constexpr bool is_known(RangeDetail detail) { return detail <= RangeDetail::existence; }
-constexpr bool is_known(ChangeCause cause) { return cause <= ChangeCause::table_deleted; }
 constexpr bool is_known(PageStep step) { return step <= PageStep::fetch; }
 constexpr bool is_known(LeaseCall::Action action) { return action <= LeaseCall::Action::revoke; }
 

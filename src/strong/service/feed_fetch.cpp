@@ -47,6 +47,8 @@ Task<Outcome<void>> fetch_page(Subscription& subscription, FeedFetch& fetch, Ins
     page = co_await read_page(client, subscription.route(), list, advanced, deadline);
   }
   if (!page) co_return page.error();
+  if (page->more && page->items.empty())
+    co_return Failure{FailureCode::timeout, "the shards sent an empty page"};
   const WallTime read_at = client.clock().wall();
   if (cursor.copying) {
     const PollCall latest;

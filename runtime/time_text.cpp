@@ -116,4 +116,12 @@ std::string rfc3339(WallTime time) {
   return text;
 }
 
+std::string rfc3339_micros(WallTime time) {
+  std::string text = rfc3339(time);
+  text.pop_back();
+  append_digits(text, time % 1000, 3);
+  text += 'Z';
+  return text;
+}
+
 }  // namespace ouro

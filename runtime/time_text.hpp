@@ -27,5 +27,7 @@ std::optional<WallTime> parse_http_date(std::string_view text);
 
 /// "1994-11-06T08:49:37.000Z" (RFC 3339).
 std::string rfc3339(WallTime time);
+/// The same with six decimals.
+std::string rfc3339_micros(WallTime time);
 
 }  // namespace ouro

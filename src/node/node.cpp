@@ -467,6 +467,7 @@ class Node::Impl {
     for (const auto& services : loops_) {
       signs.catching_up = signs.catching_up || services->repair.startup_lag().any_behind(reachable);
       signs.repair_paused = signs.repair_paused || services->repair.is_paused();
+      signs.history_short = signs.history_short || services->repair.is_history_short();
       signs.missed_epoch = std::max(signs.missed_epoch, services->store->missed_epoch());
     }
     return signs;

@@ -44,6 +44,7 @@ struct SelfSigns {
   bool repair_paused = false;
   std::uint64_t requests = 0;  ///< That members have sent to its control loop so far.
   bool refilling = false;      ///< See StorageSupervisor::is_refilling().
+  bool history_short = false;  ///< Of an eventual bucket.
 };
 
 /// Turns successive signs into faults. Most signs are faults only if they last. Pure.

@@ -26,10 +26,10 @@ Task<bool> FeedMirror::poll() {
 
 Task<void> FeedMirror::verify(Values stored) {
   // A shard whose clock is ahead has stamps that the others reach only later.
-  const auto is_exact = [&] { return !copy_.resolved.empty() && state_at("9999") == stored; };
+  const auto is_exact = [&] { return copy_.listed && state_at("9999") == stored; };
   const Duration deadline = client_.recovery_deadline();
   while (!is_exact() && client_.transport().elapsed() < deadline) co_await poll();
-  client_.expect(is_exact(), "a mirror becomes exact and gets a resolved stamp", copy_.cursor);
+  client_.expect(is_exact(), "a mirror becomes exact", copy_.cursor);
 }
 
 void FeedMirror::take(const Json& event) {

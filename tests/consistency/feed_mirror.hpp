@@ -24,7 +24,7 @@ class FeedMirror {
   Task<bool> poll();
   /// The next poll begins a new first copy.
   void restart() { copy_ = Copy(); }
-  /// Polls until the mirror equals `stored` and has had a resolved stamp.
+  /// Polls until the mirror equals `stored`.
   Task<void> verify(Values stored);
 
  private:

@@ -307,9 +307,8 @@ TEST_CASE("list-append transactions are strictly serializable under faults", "[s
 }
 
 TEST_CASE("every read of a bank shows its total under faults", "[strong-sim][S-53]") {
-  run_alone(
-      "bank",
-      {25, {"no change follows its resolved stamp", "resolved stamps ascend after the copy"}});
+  run_alone("bank", {.checks = {"no change follows its resolved stamp",
+                                "resolved stamps ascend after the copy"}});
 }
 
 TEST_CASE("a ring of keys stays one ring under faults", "[strong-sim][S-54]") {

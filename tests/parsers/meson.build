@@ -26,7 +26,7 @@ if get_option('b_sanitize').contains('address')
       'backup/store/s3_xml', 'cli/interchange/batch_operation', 'cli/interchange/csv_records',
       'cli/interchange/csv_scanner', 'cli/interchange/json_records', 'cli/interchange/json_scanner',
       'cli/interchange/record_builder', 'cli/interchange/record_input', 'cli/interchange/text_input',
-      'cli/interchange/timestamp', 'cli/interchange/column_types'],
+      'cli/interchange/column_types'],
     'strong_decoders': [
       'strong/model/index/index_rows', 'strong/model/index/where', 'strong/model/index/claims', 'strong/model/index/index_changes',
       'strong/model/index/json_schema', 'strong/model/index/shard_index', 'strong/model/index/table_schema',

@@ -1,10 +1,18 @@
 #include "runtime/time_text.hpp"
+#include "runtime/timestamp.hpp"
 
 #include "tests/support/catch.hpp"
 
 namespace time_text_test {
 
 using namespace ouro;
+
+TEST_CASE("a moment keeps its microseconds as text, and needs an offset") {
+  CHECK(rfc3339_micros(1'002'003) == "1970-01-01T00:00:01.002003Z");
+  CHECK(parse_rfc3339("1970-01-01T01:00:01.002003+01:00").value_or(0) == 1'002'003);
+  CHECK(!parse_rfc3339("1970-01-01T01:00:01"));
+  CHECK(!parse_rfc3339("1969-12-31T23:59:59Z"));
+}
 
 TEST_CASE("an HTTP date is the example of RFC 9110") {
   CHECK(http_date(784111777'000000) == "Sun, 06 Nov 1994 08:49:37 GMT");

@@ -1,7 +1,7 @@
 #include "api/data/watch_request.hpp"
 
 #include "api/data/kv_terms.hpp"
-#include "runtime/time_text.hpp"
+#include "runtime/timestamp.hpp"
 
 #include <chrono>
 #include <optional>

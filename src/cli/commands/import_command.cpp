@@ -4,11 +4,11 @@
 #include "cli/interchange/files.hpp"
 #include "cli/interchange/importer.hpp"
 #include "cli/interchange/record_input.hpp"
-#include "cli/interchange/timestamp.hpp"
 #include "cli/progress.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
 #include "kv/model/index/path.hpp"
+#include "runtime/timestamp.hpp"
 
 #include <utility>
 

@@ -2,7 +2,7 @@
 
 #include "api/http/value_meta.hpp"
 #include "base/base64.hpp"
-#include "cli/interchange/timestamp.hpp"
+#include "runtime/timestamp.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -6,10 +6,10 @@
 #include "base/coding.hpp"
 #include "base/sha256.hpp"
 #include "base/text.hpp"
-#include "cli/interchange/timestamp.hpp"
 #include "kv/model/index/path.hpp"
 #include "kv/model/object.hpp"
 #include "kv/request.hpp"
+#include "runtime/timestamp.hpp"
 
 #include <fmt/format.h>
 

@@ -82,6 +82,8 @@ class AntiEntropy final : public Worker, public RemoteOwners {
   /// Those of them with which each arc has not caught up since begin_catch_up(). On any thread.
   /// From any thread.
   bool is_paused() const { return paused_; }
+  /// Whether any RetainedHistory is cut short. For any thread.
+  bool is_history_short() const { return trimmer_.is_history_short(); }
   const Lag& startup_lag() const { return startup_lag_; }
   const Lag& remote_startup_lag() const override { return remote_startup_lag_; }
   /// On any thread.

@@ -213,6 +213,7 @@ Task<Status> DotLogTrimmer::apply_retention() {
   for (const auto& [tag, until] : plan.short_until) short_until_[tag] = until;
   std::erase_if(short_until_, [now](const auto& entry) { return entry.second <= now; });
   for (const auto& [tag, until] : short_until_) history_[tag].cut_short = true;
+  history_short_ = !short_until_.empty();
 
   Status all;
   for (const RetentionPlan::Removal& removal : plan.removals) {

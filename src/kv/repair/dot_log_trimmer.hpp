@@ -6,6 +6,7 @@
 #include "kv/replica/log_retention.hpp"
 #include "runtime/nursery.hpp"
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <set>
@@ -28,6 +29,8 @@ class DotLogTrimmer {
   const Status& status() const { return retired_ ? kept_ : retired_; }
   /// What is retained for watches, as of the last look.
   const std::map<BucketTag, RetainedHistory>& history() const { return history_; }
+  /// For any thread.
+  bool is_history_short() const { return history_short_; }
 
  private:
   Task<void> retire_journal();
@@ -50,6 +53,7 @@ class DotLogTrimmer {
   std::map<BucketTag, Instant> short_until_;  // see RetentionPlan
   Instant keeping_since_{};                   // when the last round over the arcs began
   Status retired_, kept_;
+  std::atomic<bool> history_short_ = false;
   bool keeping_ = false;
   bool retiring_ = false;
   bool paused_ = false;

@@ -1,9 +1,9 @@
-#include "cli/interchange/timestamp.hpp"
+#include "runtime/timestamp.hpp"
 
 #include <chrono>
 #include <cstddef>
 
-namespace ouro::cli {
+namespace ouro {
 namespace {
 
 bool starts_with_digit(std::string_view text) {
@@ -26,19 +26,19 @@ bool take_one_of(std::string_view& text, std::string_view characters) {
   return true;
 }
 
-/// Consumes "hh:mm[:ss[.fraction]]" and returns it in milliseconds.
+/// Consumes "hh:mm[:ss[.fraction]]" and returns it in microseconds.
 std::optional<std::int64_t> take_time_of_day(std::string_view& text) {
   const int hour = take_digits(text, 2);
   const int minute = take_one_of(text, ":") ? take_digits(text, 2) : -1;
   const int second = take_one_of(text, ":") ? take_digits(text, 2) : 0;
   if (hour < 0 || hour > 23 || minute < 0 || minute > 59 || second < 0 || second > 60)
     return std::nullopt;
-  int milliseconds = ((hour * 60 + minute) * 60 + second) * 1000;
-  if (!take_one_of(text, ".,")) return milliseconds;
+  std::int64_t microseconds = ((hour * 60 + minute) * 60 + second) * std::int64_t{1'000'000};
+  if (!take_one_of(text, ".,")) return microseconds;
   if (!starts_with_digit(text)) return std::nullopt;
-  for (int unit = 100; starts_with_digit(text); unit /= 10)
-    milliseconds += unit * take_digits(text, 1);
-  return milliseconds;
+  for (std::int64_t unit = 100'000; starts_with_digit(text); unit /= 10)
+    microseconds += unit * take_digits(text, 1);
+  return microseconds;
 }
 
 }  // namespace
@@ -68,7 +68,8 @@ std::optional<Timestamp> parse_timestamp(std::string_view text) {
   if (!take_one_of(text, "Tt ")) return std::nullopt;
   const std::optional<std::int64_t> time = take_time_of_day(text);
   if (!time) return std::nullopt;
-  stamp.unix_ms += *time;
+  stamp.unix_ms += *time / 1000;
+  stamp.extra_us = static_cast<unsigned>(*time % 1000);
   if (text.empty()) return stamp;
   take_one_of(text, " ");
   const std::optional<int> offset = parse_utc_offset(text);
@@ -78,4 +79,10 @@ std::optional<Timestamp> parse_timestamp(std::string_view text) {
   return stamp;
 }
 
-}  // namespace ouro::cli
+std::optional<WallTime> parse_rfc3339(std::string_view text) {
+  const std::optional<Timestamp> time = parse_timestamp(text);
+  if (!time || !time->has_offset || time->unix_ms < 0) return std::nullopt;
+  return static_cast<WallTime>(time->unix_ms) * 1000 + time->extra_us;
+}
+
+}  // namespace ouro

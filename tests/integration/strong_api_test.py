@@ -11,6 +11,7 @@ import cluster
 from cluster import ClusterTest, run_ouro, wait_until
 
 MIB = 1 << 20
+COMMIT = {"time": mock.ANY, "txn": mock.ANY, "cause": "write"}
 UNKNOWN = "00000000000000ff"
 
 
@@ -231,7 +232,7 @@ class Rest(StrongTest):
                          [(key, "old", {"by": "test"}, lease) for key in "abc"])
         watch = f"/v1/watch/{self.bucket}?since={first['since']}"
         events = self.node.ask("GET", watch + "&feed=longpoll&timeout=10000").json()["events"]
-        self.assertEqual(events, [{"event": "put", "key": "c", "etag": etag}])
+        self.assertEqual(events, [{"event": "put", "key": "c", "etag": etag, **COMMIT}])
         self.assertRegex(self.node.listen(watch, etag.encode()).body, rb"id: \S+\nevent: put\n")
         lines = self.node.ask("GET", listing, headers={"Accept": "application/x-ndjson"}).body.splitlines()
         self.assertEqual([json.loads(line).get("value") for line in lines], [None, "old", "old", "new"])

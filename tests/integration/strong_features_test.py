@@ -10,7 +10,7 @@ import urllib.parse
 
 import cluster
 from cluster import run_ouro, wait_until
-from strong_api_test import StrongTest, post
+from strong_api_test import COMMIT, StrongTest, post
 from watch_command import WatchCommand
 
 HOUR = 3600
@@ -223,11 +223,12 @@ class OneNode(Features):
         cursor = self.poll("since=now", 1)["cursor"]
         etags = [self.put("k", value).headers["etag"].strip('"') for value in (b"first", b"", b"\xff")]
         self.results({"op": "delete", "prefix": "k"})
-        put = {"event": "put", "key": "k", "content_type": "text/plain"}
+        put = {"event": "put", "key": "k", "content_type": "text/plain", **COMMIT}
         self.assertEqual(self.events(cursor, lambda events: len(events) == 4), [
             {**put, "etag": etags[0], "value": "first"}, {**put, "etag": etags[1], "value": ""},
-            {**put, "etag": etags[2], "value_base64": "/w=="}, {"event": "delete", "key": "k"}])
-        self.assertEqual(self.events(cursor, bool, "values=0")[0], {"event": "put", "key": "k", "etag": etags[0]})
+            {**put, "etag": etags[2], "value_base64": "/w=="}, {"event": "delete", "key": "k", **COMMIT}])
+        self.assertEqual(self.events(cursor, bool, "values=0")[0],
+                         {"event": "put", "key": "k", "etag": etags[0], **COMMIT})
         stream = self.node.listen(f"/v1/watch/{self.bucket}?values=1&since={cursor}", b"event: delete")
         self.assertIn(b'"value":"first"', stream.body)
         self.assert_problem(self.node.ask("GET", f"/v1/watch/{self.bucket}?values=2"), 400, "bad_parameter")

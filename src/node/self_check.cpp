@@ -86,11 +86,11 @@ std::vector<api::NodeFault> FaultDetector::look(const SelfSigns& signs, Instant 
          .fix = "ouro repair resume",
          .advisory = true});
   if (signs.history_short)
-    faults.push_back(
-        {.code = "history_short",
-         .text = "has dropped changes of an eventual bucket before their time: GET "
-                 "/v1/history/BUCKET on it tells which; raise that bucket's history_mib",
-         .advisory = true});
+    faults.push_back({.code = "history_short",
+                      .text =
+                          "has dropped changes of an eventual bucket before their time: GET "
+                          "/v1/history/BUCKET on it tells which; raise that bucket's history_mib",
+                      .advisory = true});
   faults.insert(faults.end(), signs.shard_faults.begin(), signs.shard_faults.end());
   add_conditions(signs.conditions, now, faults);
   return faults;

@@ -39,7 +39,7 @@ Task<HttpResponse> run_batch(Call call);
 // watch_routes.cpp
 Task<HttpResponse> watch_bucket(Call call);
 
-// history_route.cpp
+// strong/history_route.cpp
 Task<HttpResponse> get_bucket_history(Call call);
 
 // backup/backup_routes.cpp

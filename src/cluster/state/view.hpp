@@ -78,11 +78,8 @@ enum class Durability : std::uint8_t {
   memory,  ///< Taken in: it is gone when the process ends abruptly.
 };
 
-/// What a table's settings for encryption and point-in-time recovery mean.
-enum class AwsSettings : std::uint8_t {
-  enforce,  ///< They are accepted only if the cluster meets them.
-  record,   ///< They are always accepted.
-};
+/// Whether the cluster must meet a table's encryption and recovery settings, or only records them.
+enum class AwsSettings : std::uint8_t { enforce, record };
 
 /// How a bucket keeps its keys.
 struct BucketProperties {

@@ -194,6 +194,8 @@ enum class Feature : std::uint16_t {
   shard_repair,
   /// The autopilot records sick and absent members, and moves buckets with `w=1` without them.
   absent_replicas,
+  /// Value files have LZ4 dictionaries.
+  value_dictionaries,
   /// Shard leaders enforce restore locks.
   shard_restore_locks,
   /// Buckets retain their changes for a set time, with commit stamps and old values.

@@ -91,6 +91,7 @@ engine_sources = files(
   'db/value_salvage.cpp',
   'compaction/value_picker.cpp',
   'value/value_cache.cpp',
+  'value/value_compressor.cpp',
   'value/value_file.cpp',
   'value/value_format.cpp',
   'value/value_scanner.cpp',

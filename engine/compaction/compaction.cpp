@@ -32,13 +32,21 @@ bool large_enough(const TableReader& file, const Options& options) {
 }
 
 /// Where value files hold most of the data, merges are cheap, and only they reveal the garbage in
-/// those files. So the upper levels get half their usual share.
+/// those files. So the upper levels get half their usual share, and a small table is merged whole
+/// before level 0 is full.
 Options options_for(const TableShape& shape, ValueShape values, Options options) {
   std::uint64_t heads = 0, bodies = 0;
   for (const auto& level : shape)
     for (const ShapeFile& file : level) heads += file.meta->size;
   for (const ValueFileShape& file : values) bodies += file.live;
-  if (bodies > 2 * heads) options.level_ratio *= 2;
+  if (bodies <= 2 * heads) return options;
+  options.level_ratio *= 2;
+  std::uint64_t level0 = 0;
+  for (const ShapeFile& run : shape[0]) level0 += size_with_values(*run.meta);
+  if (shape[0].size() < 2 || level0 < (heads + bodies) / level0_share_divisor) return options;
+  options.level0_runs_max =
+      std::min(options.level0_runs_max, static_cast<unsigned>(shape[0].size()));
+  options.level_ratio = std::max(options.level_ratio, level0_share_divisor);
   return options;
 }
 
@@ -65,18 +73,23 @@ void add_relocations(CompactionPlan& plan, const Version& version, const Options
 
 std::optional<CompactionPlan> pick(const Version& version, const Options& options,
                                    std::optional<std::uint64_t> room) {
-  std::optional<CompactionPlan> best;
-  const auto consider = [&best](std::optional<CompactionPlan> plan) {
+  std::optional<CompactionPlan> chosen, collection;
+  bool level0_waits = false;
+  const auto consider = [](std::optional<CompactionPlan>& best,
+                           std::optional<CompactionPlan> plan) {
     if (plan && (!best || plan->score > best->score)) best = std::move(plan);
   };
   for (std::size_t table = 0; table < version.table_count(); ++table) {
     const TableShape shape = shape_of(version, static_cast<TableId>(table));
     const std::vector<ValueFileShape> values = value_shape_of(version, static_cast<TableId>(table));
     const Options adapted = options_for(shape, values, options);
-    consider(room ? pick_feasible(shape, adapted, *room) : pick(shape, adapted));
-    consider(pick_collection(shape, values, options, room.value_or(UINT64_MAX)));
+    auto plan = room ? pick_feasible(shape, adapted, *room) : pick(shape, adapted);
+    if (plan && shape[0].size() >= options.level0_runs_max) level0_waits = true;
+    consider(chosen, std::move(plan));
+    consider(collection, pick_collection(shape, values, options, room.value_or(UINT64_MAX)));
   }
-  return best;
+  if (!level0_waits) consider(chosen, std::move(collection));
+  return chosen;
 }
 
 std::optional<CompactionPlan> pick_all(const Version& version, TableId table) {

@@ -19,7 +19,7 @@
 namespace ouro::engine {
 
 /// The most urgent compaction of any table; nothing if every table is in shape. With `room`, as
-/// chosen by pick_feasible().
+/// chosen by pick_feasible(). No collection is chosen while a full level 0 can be merged.
 std::optional<CompactionPlan> pick(const Version& version, const Options& options,
                                    std::optional<std::uint64_t> room = {});
 

@@ -14,6 +14,9 @@
 
 namespace ouro::engine {
 
+/// A table of mostly bodies is merged once level 0 holds this fraction of it.
+constexpr unsigned level0_share_divisor = 10;
+
 /// What the picker knows of a value file.
 struct ValueFileShape {
   std::uint64_t number = 0;
@@ -29,10 +32,14 @@ struct ValueFileShape {
 /// The value files of one table, by ascending number.
 using ValueShape = std::span<const ValueFileShape>;
 
-/// The numbers, ascending, of the first of `candidates` and of as many of the following as one
-/// collection may copy with `room` bytes of free space.
+/// The most bodies that one compaction copies, unless a single file has more. Level 0 waits
+/// meanwhile, and the copies take space beside the originals.
+std::uint64_t copied_bytes_max(ValueShape values, const Options& options);
+
+/// The numbers, ascending, of the first of `candidates` and of as many of the following as have
+/// `room` live bytes in all.
 std::vector<std::uint64_t> collection_batch(std::span<const ValueFileShape> candidates,
-                                            const Options& options, std::uint64_t room);
+                                            std::uint64_t room);
 
 /// If garbage exceeds its share of the value files, the next table file to rewrite in order to
 /// empty the worst of them. Writes at most `room` bytes.
@@ -49,7 +56,28 @@ struct RelocationScope {
 
 /// Extends `plan.relocate` by the files that are mostly garbage, and by those of which the inputs
 /// use only small pieces. The latter bounds the number of value files, and how many a scan
-/// alternates between.
+/// alternates between. Stays within copied_bytes_max().
 void add_relocations(CompactionPlan& plan, const RelocationScope& scope);
+
+/// Measures how far collection has fallen behind the writers: by how much the files have grown
+/// while it was due. The amount of garbage would not do, because a mass delete leaves much of it
+/// and is no reason to slow writes.
+class GarbageBacklog {
+ public:
+  /// Slows writes, but never rejects them.
+  static constexpr unsigned permille_max = 850;
+
+  /// Of all table files and value files.
+  struct Bytes {
+    std::uint64_t live = 0, garbage = 0;
+    std::uint64_t level0_bodies = 0;  ///< Part of `live`.
+  };
+
+  /// Call whenever the files change. Returns a Pressure::permille.
+  unsigned update(const Bytes& bytes, const Options& options);
+
+ private:
+  std::uint64_t baseline_ = UINT64_MAX;  // the least size since collection became due
+};
 
 }  // namespace ouro::engine

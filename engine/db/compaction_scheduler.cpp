@@ -42,12 +42,17 @@ Status CompactionScheduler::Pause::drain() {
   return errors.is_unusable(LogKind::manifest) ? Status(errors.closed()) : Status();
 }
 
-// Level 0 is a quarter of the way from its limit to the stop, or writes are already rejected.
-bool CompactionScheduler::is_behind() const {
+// Level 0 is a quarter of the way from its limit to the stop.
+bool CompactionScheduler::level0_is_behind() const {
   const Options& options = config_.options;
   const std::size_t slack = std::max(1u, (options.level0_runs_stop - options.level0_runs_max) / 4);
-  return state_.level0_runs() >= options.level0_runs_max + slack ||
-         state_.waiting_memtables() >= options.memtables_max;
+  return state_.level0_runs() >= options.level0_runs_max + slack;
+}
+
+bool CompactionScheduler::is_behind() const {
+  constexpr unsigned garbage_pressure_max = 250;  // half of that at which a node paces writes
+  return level0_is_behind() || state_.garbage_pressure() > garbage_pressure_max ||
+         state_.waiting_memtables() >= config_.options.memtables_max;
 }
 
 // A merge that fills the disk would suspend writes and free nothing. Half of the reserve stays
@@ -90,7 +95,7 @@ void CompactionScheduler::compaction_job(std::size_t lane) {
       }
       return;
     }
-    if (!running_ && !begin_next_locked()) return;
+    if (!running_ && (pauses_ > 0 || !begin_next_locked())) return;
     const auto piece = running_->next(lane);
     // Others work on the rest; the last of them goes on.
     if (!piece) return;
@@ -102,7 +107,7 @@ void CompactionScheduler::compaction_job(std::size_t lane) {
 
 bool CompactionScheduler::begin_next_locked() {
   const Options& options = config_.options;
-  if (pauses_ > 0 || resting_.load()) return false;
+  if (resting_.load()) return false;
   // The version first: what it holds is older than the retention asked for after it.
   const auto version = state_.version();
   auto plan = pick(*version, options);
@@ -210,9 +215,20 @@ Status CompactionScheduler::compact_all() {
   return done;
 }
 
+Status CompactionScheduler::yield_to_level0(Pause& pause) {
+  Status drained = pause.drain();
+  // Each level may have to make room first. The bound keeps writers from starving the caller.
+  for (unsigned i = 0; i < level_count && drained && level0_is_behind(); ++i) {
+    if (!begin_next_locked()) break;
+    wake_lanes();
+    drained = pause.drain();
+  }
+  return drained;
+}
+
 Result<std::uint64_t> CompactionScheduler::rewrite_file(std::uint64_t number) {
   Pause pause(*this);
-  if (Status ended = pause.drain(); !ended) return ended.error();
+  if (Status ended = yield_to_level0(pause); !ended) return ended.error();
   const TableFile file = state_.version()->find(number);
   if (!file) return std::uint64_t{0};
   const auto freed = rewrite(file->meta(), {}, pause.lock_);
@@ -221,13 +237,13 @@ Result<std::uint64_t> CompactionScheduler::rewrite_file(std::uint64_t number) {
 }
 
 Result<std::uint64_t> CompactionScheduler::collect_values(
-    std::span<const ValueFileShape> candidates) {
+    std::span<const ValueFileShape> candidates, std::uint64_t bytes_max) {
   const std::vector<std::uint64_t> batch =
-      collection_batch(candidates, config_.options, room() / 2);
+      collection_batch(candidates, std::min(bytes_max, room() / 2));
   std::int64_t total = 0;
   for (std::size_t i = 0; i < batch.size();) {
     Pause pause(*this);
-    if (Status ended = pause.drain(); !ended) return ended.error();
+    if (Status ended = yield_to_level0(pause); !ended) return ended.error();
     const std::vector<TableFile> users = state_.version()->users_of(batch[i]);
     if (users.empty()) {
       ++i;

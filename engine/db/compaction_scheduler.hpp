@@ -70,16 +70,18 @@ class CompactionScheduler {
   Status compact_all();
   /// Rewrites one table file without its garbage, on the caller's thread. Returns the bytes freed.
   Result<std::uint64_t> rewrite_file(std::uint64_t number);
-  /// Empties the first of these value files of one table, and as many of the next as fit, by
-  /// rewriting the table files that point into them. On the caller's thread. Returns the bytes
-  /// freed.
-  Result<std::uint64_t> collect_values(std::span<const ValueFileShape> candidates);
+  /// Empties the first of these value files of one table, and as many of the next as fit into
+  /// `bytes_max`, by rewriting the table files that point into them. On the caller's thread.
+  /// Returns the bytes freed.
+  Result<std::uint64_t> collect_values(std::span<const ValueFileShape> candidates,
+                                       std::uint64_t bytes_max);
 
   /// Abandons the running compaction. The last call, after all jobs have ended.
   void close() { running_.reset(); }
   void add_to(Stats& stats) const;
 
  private:
+  bool level0_is_behind() const;
   bool is_behind() const;
   /// How many bytes a compaction may write.
   std::uint64_t room() const;
@@ -89,6 +91,9 @@ class CompactionScheduler {
 
   // These require mutex_. Those that take `lock` release it during each step.
   bool begin_next_locked();
+  /// Like Pause::drain(), and then merges level 0 if it is behind. The lanes cannot do that while a
+  /// caller rewrites one file after another.
+  Status yield_to_level0(Pause& pause);
   void begin_locked(std::shared_ptr<const Version> version, CompactionPlan plan);
   Status step(RunningCompaction::Piece piece, std::unique_lock<std::mutex>& lock);
   void install_locked();

@@ -104,6 +104,8 @@ void enable_value_files(Db& db, std::optional<std::size_t> threshold) {
   dynamic_cast<DbImpl&>(db).enable_value_files(threshold.value_or(default_value_threshold));
 }
 
+void enable_value_dictionaries(Db& db) { dynamic_cast<DbImpl&>(db).enable_value_dictionaries(); }
+
 IndexMemory index_memory(const Db& db) { return dynamic_cast<const DbImpl&>(db).index_memory(); }
 
 Reserve reserve_of(const Db& db) {
@@ -344,6 +346,10 @@ Pressure DbImpl::pressure() const {
   const unsigned memtables = share(state_.waiting_memtables(), config_.options.memtables_max);
   const unsigned level0 = share(state_.level0_runs(), config_.options.level0_runs_stop);
   Pressure pressure{std::max(memtables, level0), memtables >= level0 ? "memtables" : "level 0"};
+  // If no compaction runs, the garbage cannot be collected, and slower writes would not help.
+  if (const unsigned garbage = state_.garbage_pressure();
+      garbage > pressure.permille && state_.is_merging())
+    pressure = {garbage, "value garbage"};
   if (pressure.permille == 0) pressure.reason.clear();
   errors_.append_background_error(pressure.reason);
   return pressure;
@@ -751,11 +757,12 @@ Result<Reclaimed> DbImpl::reclaim_values(std::uint64_t number, const ReclaimOpti
     if (reaches_limits({number, values.live, values.garbage()}, options))
       files = value_shape_of(*version, values.table);
   }
+  const std::uint64_t bytes_max = copied_bytes_max(files, config_.options);
   std::erase_if(files, [&](const ValueFileShape& file) {
     return file.number < number || !reaches_limits(file, options);
   });
   if (files.empty() || files.front().number != number) return Reclaimed();
-  const auto freed = compactions_.collect_values(files);
+  const auto freed = compactions_.collect_values(files, bytes_max);
   if (!freed) return freed.error();
   reclaimed_bytes_.add(*freed);
   return Reclaimed{.freed_bytes = *freed};

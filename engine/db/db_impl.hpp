@@ -118,6 +118,7 @@ class DbImpl final : public Db, public Maintenance {
   Reserve reserve() const { return {space_.reserve_bytes(), space_.full()}; }
   void enable_partitioned_tables(std::size_t bytes) { store_.partition_bytes.store(bytes); }
   void enable_value_files(std::size_t threshold) { store_.value_threshold.store(threshold); }
+  void enable_value_dictionaries() { store_.value_dictionaries.store(true); }
   /// Which value files are collected once ranges have been removed.
   static constexpr ReclaimOptions after_drop{.garbage_permille = 100};
   /// Their numbers, the one with the fewest live bytes last.

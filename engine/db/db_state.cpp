@@ -33,12 +33,22 @@ void DbState::update(UniqueFunction<void(ReadState&)> change) {
       runs = std::max(runs, next.version->level(static_cast<TableId>(table), 0).files.size());
     level0_runs_.store(runs, std::memory_order_relaxed);
     std::uint64_t largest = 0;
-    for (const TableFile& file : next.version->files())
+    GarbageBacklog::Bytes bytes;
+    for (const TableFile& file : next.version->files()) {
       largest = std::max(largest, file->meta().size);
+      bytes.live += file->meta().size;
+      if (file->meta().level == 0)
+        bytes.level0_bodies += size_with_values(file->meta()) - file->meta().size;
+    }
     // Collecting a value file rewrites a table file too.
     std::uint64_t largest_values = 0;
-    for (const auto& [number, values] : next.version->value_files())
+    for (const auto& [number, values] : next.version->value_files()) {
       largest_values = std::max(largest_values, values.live);
+      bytes.live += values.live;
+      if (!values.file->is_damaged()) bytes.garbage += values.garbage();
+    }
+    garbage_pressure_.store(garbage_backlog_.update(bytes, config_.options),
+                            std::memory_order_relaxed);
     largest_file_.store(largest + largest_values, std::memory_order_relaxed);
     share_memory(next);
     waiting_memtables_.store(next.waiting.size(), std::memory_order_relaxed);

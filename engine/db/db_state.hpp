@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/function.hpp"
+#include "engine/compaction/value_picker.hpp"
 #include "engine/db/db_config.hpp"
 #include "engine/db/snapshot_list.hpp"
 #include "engine/memtable/page_pool.hpp"
@@ -48,6 +49,9 @@ class DbState {
   }
   std::size_t level0_runs() const { return level0_runs_.load(std::memory_order_relaxed); }
   std::uint64_t largest_file() const { return largest_file_.load(); }
+  /// See GarbageBacklog.
+  unsigned garbage_pressure() const { return garbage_pressure_.load(std::memory_order_relaxed); }
+  bool is_merging() const { return merge_memory_.load(std::memory_order_relaxed) > 0; }
 
   /// The last sequence number that reads see.
   Sequence visible() const { return visible_.load(std::memory_order_acquire); }
@@ -81,6 +85,8 @@ class DbState {
   std::atomic<std::size_t> waiting_memtables_{0};
   std::atomic<std::size_t> level0_runs_{0};
   std::atomic<std::uint64_t> largest_file_{0};
+  std::atomic<unsigned> garbage_pressure_{0};
+  GarbageBacklog garbage_backlog_;
 };
 
 }  // namespace ouro::engine

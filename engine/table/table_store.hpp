@@ -24,7 +24,10 @@ class ValueFile;
 /// once before the first use and then only read (cache and counters are thread-safe).
 struct TableStore {
   TableStore(const Options& options_, FileSystem& files_, std::uint64_t database_id_)
-      : options(options_), files(files_), database_id(database_id_), cache(options_.memory_bytes) {}
+      : options(options_), files(files_), database_id(database_id_), cache(options_.memory_bytes) {
+    // For the dictionaries that offline tools read. An open database sets its own capacity.
+    value_cache.set_capacity(options_.memory_bytes / 8);
+  }
 
   /// A file that cannot be removed now is removed when the database is opened again.
   void remove_obsolete(const std::string& path) const {
@@ -43,6 +46,8 @@ struct TableStore {
   std::atomic<std::size_t> partition_bytes{0};
   /// See enable_value_files(); 0: no further values are separated. May change at any time.
   std::atomic<std::size_t> value_threshold{0};
+  /// See enable_value_dictionaries(). Also set by opening a value file of that format.
+  mutable std::atomic<bool> value_dictionaries{false};
   mutable ValueCache value_cache;
   mutable std::mutex value_files_mutex;
   mutable std::map<std::uint64_t, std::weak_ptr<ValueFile>> value_files;  ///< Kept by ValueFile.

@@ -1,4 +1,4 @@
-// Caches values that lookups have read from value files.
+// Caches values that lookups have read from value files, and the dictionaries of those files.
 #pragma once
 
 #include "base/shared_bytes.hpp"

@@ -35,7 +35,7 @@ class ValueFile {
   std::uint64_t number() const noexcept { return number_; }
   const std::string& path() const noexcept { return path_; }
   std::uint64_t size() const noexcept { return size_; }
-  /// Without the header and the end marker.
+  /// Without the header, the dictionaries and the end marker.
   std::uint64_t chunk_bytes() const noexcept;
 
   /// Reads and checks the header and the end marker.
@@ -50,7 +50,12 @@ class ValueFile {
   /// Checks the chunk that was read from `offset`.
   Result<ValueChunk> open_chunk(std::string_view stored, std::uint64_t offset) const;
   /// Checks and decompresses the chunks that were read from `offset`, which must fill `into`.
-  Status unpack(std::string_view stored, std::uint64_t offset, std::span<char> into) const;
+  Status unpack(std::string_view stored, std::uint64_t offset, std::span<char> into,
+                ReadMode mode) const;
+
+  /// Decompresses a checked chunk, which must fill `into`. `mode` applies to the dictionary.
+  Status unpack_chunk(const ValueChunk& chunk, std::uint64_t offset, std::span<char> into,
+                      ReadMode mode) const;
 
   /// Checks about `bytes` from `offset`, which is 0 or an earlier result. Returns where to
   /// continue: size() at the end, and after corruption, which goes into the report.
@@ -62,8 +67,19 @@ class ValueFile {
   void mark_obsolete() noexcept { obsolete_.store(true, std::memory_order_release); }
 
  private:
+  /// What the header and the end marker say.
+  struct Frame {
+    std::uint32_t version = value_format_version;
+    std::size_t end_marker_size = chunk_overhead;
+    std::uint64_t dictionary_size = 0;  ///< Of one stored copy.
+  };
+
   ValueFile(const TableStore& store, std::uint64_t number, std::unique_ptr<RandomFile> file);
 
+  Result<Frame> read_frame() const;
+  /// From the cache, from `offset`, or else from the second copy.
+  Result<SharedBytes> dictionary(std::uint64_t offset, ReadMode mode) const;
+  Result<SharedBytes> read_dictionary(std::uint64_t offset, ReadMode mode) const;
   /// Checks at least one chunk, and advances `offset`.
   Status verify_chunks(std::uint64_t& offset, std::uint64_t bytes, VerifyReport& report) const;
   Error corrupt(std::uint64_t offset, std::string_view what) const;
@@ -74,6 +90,7 @@ class ValueFile {
   const std::uint64_t seed_;
   std::unique_ptr<RandomFile> file_;
   const std::uint64_t size_;
+  Frame frame_;
   Status frame_status_;
   std::atomic<bool> obsolete_{false};
   mutable std::atomic<bool> damaged_{false};

@@ -6,6 +6,11 @@
 #include "engine/batch.hpp"
 
 namespace ouro::engine {
+namespace {
+
+constexpr std::uint32_t dictionary_flag = std::uint32_t{1} << 31;
+
+}  // namespace
 
 void encode_value_pointer(std::string& out, const ValuePointer& pointer) {
   put_varint(out, pointer.file);
@@ -40,13 +45,15 @@ ValuePointer value_pointer(std::string_view bytes) {
 
 void append_value_chunk(std::string& out, ValueChunk chunk, std::uint64_t seed) {
   const std::size_t begin = out.size();
-  put_fixed(out, static_cast<std::uint32_t>(chunk.payload.size() * 2 + (chunk.compressed ? 1 : 0)));
+  const std::uint32_t flags =
+      (chunk.uses_dictionary ? dictionary_flag : 0u) | (chunk.compressed ? 1u : 0u);
+  put_fixed(out, static_cast<std::uint32_t>(chunk.payload.size() * 2) | flags);
   out.append(chunk.payload);
   put_fixed<std::uint64_t>(out, hash64(std::string_view(out).substr(begin), seed));
 }
 
 std::size_t stored_chunk_size(std::string_view header) {
-  return load_fixed<std::uint32_t>(header.data()) / 2 + chunk_overhead;
+  return (load_fixed<std::uint32_t>(header.data()) & ~dictionary_flag) / 2 + chunk_overhead;
 }
 
 std::optional<ValueChunk> decode_value_chunk(std::string_view stored, std::uint64_t seed) {
@@ -55,7 +62,9 @@ std::optional<ValueChunk> decode_value_chunk(std::string_view stored, std::uint6
   const std::string_view covered = stored.substr(0, stored.size() - sizeof(std::uint64_t));
   if (load_fixed<std::uint64_t>(covered.data() + covered.size()) != hash64(covered, seed))
     return std::nullopt;
-  return ValueChunk{covered.substr(chunk_header_size), (stored.front() & 1) != 0};
+  const auto header = load_fixed<std::uint32_t>(stored.data());
+  return ValueChunk{covered.substr(chunk_header_size), (header & 1) != 0,
+                    (header & dictionary_flag) != 0};
 }
 
 }  // namespace ouro::engine

@@ -1,7 +1,8 @@
 // The bytes of a value file, and of a table entry that refers to one (docs/formats.md).
 //
-// A file is a header, the chunks of the values' bodies, and an empty chunk:
-//   chunk: u32 payload size * 2 + compressed | payload | u64 checksum
+// A file is a header, the chunks of the values' bodies, and an end marker:
+//   chunk: u32 uses dictionary * 2^31 + payload size * 2 + compressed | payload | u64 checksum
+// A dictionary is a chunk too. It is stored before its first use, and again before the end marker.
 #pragma once
 
 #include <cstddef>
@@ -14,6 +15,10 @@ namespace ouro::engine {
 
 /// In a TableHeader, so that the encryption layer treats both kinds of file alike.
 constexpr std::uint32_t value_format_version = 5;
+/// The file may have a dictionary. Its end marker is not empty, but holds the stored size of one
+/// copy as a u32.
+constexpr std::uint32_t dictionary_format_version = 6;
+constexpr std::size_t dictionary_bytes_max = 32 << 10;
 /// The uncompressed size of each chunk of a body but the last.
 constexpr std::size_t value_chunk_bytes = 64 << 10;
 constexpr std::size_t chunk_header_size = 4;
@@ -41,6 +46,8 @@ ValuePointer value_pointer(std::string_view bytes);
 struct ValueChunk {
   std::string_view payload;
   bool compressed = false;
+  /// The payload then begins with the offset of the dictionary, as a varint.
+  bool uses_dictionary = false;
 };
 
 /// `seed` is the file's table_seed() xor the chunk's offset.

@@ -79,8 +79,8 @@ Result<std::string_view> ValueScanner::read(const ValuePointer& pointer) {
   if (!stored) return stored.error();
   value_.resize(pointer.prefix_size + pointer.body_size);
   std::ranges::copy(pointer.prefix(), value_.begin());
-  const Status unpacked = stored->file->unpack(stored->chunks, pointer.offset,
-                                               std::span(value_).subspan(pointer.prefix_size));
+  const Status unpacked = stored->file->unpack(
+      stored->chunks, pointer.offset, std::span(value_).subspan(pointer.prefix_size), mode_);
   if (!unpacked) return unpacked.error();
   return std::string_view(value_);
 }

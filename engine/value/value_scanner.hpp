@@ -16,8 +16,8 @@
 namespace ouro::engine {
 
 /// Each value file is in key order, so a scan advances through several files at once. This reads
-/// ahead in each of them, and bypasses the cache. A result is valid until the next call. For one
-/// thread at a time.
+/// ahead in each of them, and caches only dictionaries. A result is valid until the next call. For
+/// one thread at a time.
 class ValueScanner {
  public:
   explicit ValueScanner(const TableStore& store, ReadMode mode = ReadMode::blocking)

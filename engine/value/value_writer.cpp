@@ -5,19 +5,16 @@
 #include "engine/common/file_names.hpp"
 #include "engine/table/table_format.hpp"
 
-#include <lz4.h>
+#include <algorithm>
 #include <memory>
 #include <utility>
 
 namespace ouro::engine {
 namespace {
 
-/// Reused, because a new stream clears a table of 16 KiB for each value.
-LZ4_stream_t* value_stream() {
-  thread_local const std::unique_ptr<LZ4_stream_t, decltype(&LZ4_freeStream)> stream(
-      LZ4_createStream(), LZ4_freeStream);
-  check(stream != nullptr);
-  return stream.get();
+/// Small memtables make small files, whose dictionaries must share a small cache.
+std::size_t dictionary_size_for(const Options& options) {
+  return options.compress ? std::min(dictionary_bytes_max, options.memtable_bytes / 64) : 0;
 }
 
 }  // namespace
@@ -33,17 +30,17 @@ Result<std::string_view> ValueWriter::add(std::string_view value, const ValueSpl
   ValuePointer pointer{.body_size = value.size() - split.prefix_size,
                        .prefix_size = split.prefix_size};
   if (Status placed = place(pointer); !placed) return placed.error();
-  chunk_sizes_.clear();
+  const bool small = compressor_->wants(pointer.body_size);
   for (std::size_t at = split.prefix_size; at < value.size(); at += value_chunk_bytes) {
-    const ValueChunk chunk = compress(value.substr(at, value_chunk_bytes));
-    put_varint(chunk_sizes_, chunk.payload.size() + chunk_overhead);
-    if (Status written = append(chunk); !written) return written.error();
+    ValueChunk chunk{value.substr(at, value_chunk_bytes)};
+    if (small)
+      chunk = compressor_->compress_small(chunk.payload);
+    else if (store_.options.compress)
+      chunk = compressor_->compress(chunk.payload);
+    if (Status written = append_body(chunk); !written) return written.error();
   }
-  pointer.chunk_sizes = chunk_sizes_;
-  pointer_.clear();
-  encode_value_pointer(pointer_, pointer);
   return std::string_view(
-      pointer_.append(split.summary).append(value.substr(0, split.prefix_size)));
+      finish_pointer(pointer).append(split.summary).append(value.substr(0, split.prefix_size)));
 }
 
 Result<std::string_view> ValueWriter::relocate(ValuePointer pointer) {
@@ -51,51 +48,66 @@ Result<std::string_view> ValueWriter::relocate(ValuePointer pointer) {
   if (!stored) return stored.error();
   const std::uint64_t origin = pointer.offset;
   if (Status placed = place(pointer); !placed) return placed.error();
-  std::size_t at = 0;
-  for (Reader sizes(pointer.chunk_sizes); !sizes.rest().empty();) {
+  const bool small = compressor_->wants(pointer.body_size);
+  const ValueFile& source = *stored->file;
+  Reader sizes(pointer.chunk_sizes);
+  for (std::size_t at = 0, raw = 0; raw < pointer.body_size; raw += value_chunk_bytes) {
     const std::size_t size = sizes.varint();
-    const Result<ValueChunk> chunk =
-        stored->file->open_chunk(stored->chunks.substr(at, size), origin + at);
+    Result<ValueChunk> chunk = source.open_chunk(stored->chunks.substr(at, size), origin + at);
     if (!chunk) return chunk.error();
-    if (Status written = append(*chunk); !written) return written.error();
+    if (small || chunk->uses_dictionary) {
+      unpacked_.resize(std::min(pointer.body_size - raw, value_chunk_bytes));
+      const Status got = source.unpack_chunk(*chunk, origin + at, unpacked_, ReadMode::blocking);
+      if (!got) return got.error();
+      chunk = small ? compressor_->compress_small(unpacked_) : compressor_->compress(unpacked_);
+    }
+    if (Status written = append_body(*chunk); !written) return written.error();
     at += size;
   }
-  pointer_.clear();
-  encode_value_pointer(pointer_, pointer);
-  return std::string_view(pointer_);
+  return std::string_view(finish_pointer(pointer));
 }
 
 Status ValueWriter::place(ValuePointer& pointer) {
   if (file_ && offset() >= store_.options.table_file_bytes)
     if (Status finished = finish_file(); !finished) return finished;
-  if (!file_) {
-    // Earlier work of this thread must not change the output of a simulated run.
-    LZ4_initStream(value_stream(), sizeof(LZ4_stream_t));
-    number_ = store_.next_number();
-    seed_ = table_seed(store_.database_id, number_);
-    paths_.push_back(value_path(store_.directory, number_));
-    auto created = store_.files.create_new(paths_.back());
-    if (name_was_taken(created)) paths_.pop_back();
-    if (!created) return created.error();
-    file_ = std::move(*created);
-    buffer_ = encode(TableHeader{value_format_version, number_, store_.database_id});
+  if (!file_)
+    if (Status begun = begin_file(); !begun) return begun;
+  if (compressor_->dictionary_is_due()) {
+    compressor_->use_dictionary(offset());
+    if (Status written = append(compressor_->dictionary()); !written) return written;
   }
   pointer.file = number_;
   pointer.offset = offset();
+  chunk_sizes_.clear();
   return {};
 }
 
-ValueChunk ValueWriter::compress(std::string_view raw) {
-  if (!store_.options.compress) return {raw};
-  // LZ4 gives up if it cannot save an eighth.
-  compressed_.resize(raw.size() - raw.size() / 8);
-  LZ4_stream_t* const stream = value_stream();
-  LZ4_resetStream_fast(stream);
-  const int size = LZ4_compress_fast_continue(stream, raw.data(), compressed_.data(),
-                                              static_cast<int>(raw.size()),
-                                              static_cast<int>(compressed_.size()), 1);
-  if (size <= 0) return {raw};
-  return {{compressed_.data(), static_cast<std::size_t>(size)}, true};
+Status ValueWriter::begin_file() {
+  number_ = store_.next_number();
+  seed_ = table_seed(store_.database_id, number_);
+  paths_.push_back(value_path(store_.directory, number_));
+  auto created = store_.files.create_new(paths_.back());
+  if (name_was_taken(created)) paths_.pop_back();
+  if (!created) return created.error();
+  file_ = std::move(*created);
+  const bool dictionaries = store_.value_dictionaries.load();
+  version_ = dictionaries ? dictionary_format_version : value_format_version;
+  compressor_ =
+      std::make_unique<ValueCompressor>(dictionaries ? dictionary_size_for(store_.options) : 0);
+  buffer_ = encode(TableHeader{version_, number_, store_.database_id});
+  return {};
+}
+
+std::string& ValueWriter::finish_pointer(ValuePointer pointer) {
+  pointer.chunk_sizes = chunk_sizes_;
+  pointer_.clear();
+  encode_value_pointer(pointer_, pointer);
+  return pointer_;
+}
+
+Status ValueWriter::append_body(ValueChunk chunk) {
+  put_varint(chunk_sizes_, chunk.payload.size() + chunk_overhead);
+  return append(chunk);
 }
 
 Status ValueWriter::append(ValueChunk chunk) {
@@ -112,7 +124,14 @@ Status ValueWriter::write_buffer() {
 
 Status ValueWriter::finish_file() {
   if (!file_) return {};
-  append_value_chunk(buffer_, {}, seed_ ^ offset());
+  const std::uint64_t values_end = offset();
+  if (compressor_->uses_dictionary())
+    append_value_chunk(buffer_, compressor_->dictionary(), seed_ ^ values_end);
+  compressor_.reset();
+  std::string marker;
+  if (version_ == dictionary_format_version)
+    put_fixed(marker, static_cast<std::uint32_t>(offset() - values_end));
+  append_value_chunk(buffer_, {marker}, seed_ ^ offset());
   Status written = write_buffer();
   if (written) written = file_->sync();
   file_.reset();

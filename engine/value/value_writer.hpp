@@ -5,6 +5,7 @@
 #include "base/result.hpp"
 #include "engine/options.hpp"
 #include "engine/table/table_store.hpp"
+#include "engine/value/value_compressor.hpp"
 #include "engine/value/value_scanner.hpp"
 
 #include <cstdint>
@@ -27,7 +28,8 @@ class ValueWriter {
 
   /// Stores the body of `value`. Returns the encoded ValuePointer, valid until the next call.
   Result<std::string_view> add(std::string_view value, const ValueSplit& split);
-  /// The same for a body in another value file. Its chunks are checked, but not compressed again.
+  /// The same for a body in another value file. Its chunks are checked. They are compressed again
+  /// only for a change of dictionary.
   Result<std::string_view> relocate(ValuePointer pointer);
   /// Completes and syncs the current file, if there is one.
   Status finish_file();
@@ -38,7 +40,11 @@ class ValueWriter {
  private:
   /// Sets the file and the offset of the next body.
   Status place(ValuePointer& pointer);
-  ValueChunk compress(std::string_view raw);
+  Status begin_file();
+  /// Appends a chunk of a body, and notes its size.
+  Status append_body(ValueChunk chunk);
+  /// Encodes `pointer` with the noted sizes.
+  std::string& finish_pointer(ValuePointer pointer);
   Status append(ValueChunk chunk);
   Status write_buffer();
   std::uint64_t offset() const { return file_->size() + buffer_.size(); }
@@ -46,9 +52,11 @@ class ValueWriter {
   const TableStore& store_;
   ValueScanner source_;
   std::unique_ptr<WritableFile> file_;
-  std::uint64_t number_ = 0, seed_ = 0;  // of file_
+  std::uint64_t number_ = 0, seed_ = 0;          // of file_
+  std::uint32_t version_ = 0;                    // of file_
+  std::unique_ptr<ValueCompressor> compressor_;  // of file_
   std::vector<std::string> paths_;
-  std::string buffer_, compressed_, chunk_sizes_, pointer_;
+  std::string buffer_, unpacked_, chunk_sizes_, pointer_;
   std::uint64_t bytes_written_ = 0;
 };
 

@@ -194,6 +194,8 @@ void Control::adopt(const cluster::State& state) {
     engine::enable_partitioned_tables(*parts_.storage.data);
   if (supports(state.feature_level, Feature::value_files))
     engine::enable_value_files(*parts_.storage.data, parts_.config.value_threshold);
+  if (supports(state.feature_level, Feature::value_dictionaries))
+    engine::enable_value_dictionaries(*parts_.storage.data);
   if (cluster::becomes_guarded(std::exchange(level_, state.feature_level), state.feature_level))
     nursery_.spawn(commit_meta(cluster::identity_update(system_table, parts_.identity, level_)));
 }

@@ -65,6 +65,7 @@ class TestDb {
     if (const std::size_t bytes = PartitionedTestTables::partition_bytes; bytes > 0)
       enable_partitioned_tables(*db_, bytes);
     if (threshold > 0) enable_value_files(*db_, threshold);
+    if (threshold > 0 && PartitionedTestTables::dictionaries) enable_value_dictionaries(*db_);
     return {};
   }
   void close() {

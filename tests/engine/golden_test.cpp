@@ -44,7 +44,7 @@ Options golden_options() {
 fs::path directory_of_this_version() {
   return fs::path(golden_root) / ("engine-log" + std::to_string(log_format_version) + "-table" +
                                   std::to_string(partitioned_format_version) + "-values" +
-                                  std::to_string(value_format_version));
+                                  std::to_string(dictionary_format_version));
 }
 
 fs::path directory_of_encrypted() {
@@ -75,6 +75,10 @@ void make(sim::FileSystem& files, const std::string& variant) {
   REQUIRE(db.open());
   write_some(db, 0);
   REQUIRE(db.put(1, "large", std::string(3000, 'L')));
+  std::string fields;  // common to several values, so that their file gets a dictionary
+  for (unsigned i = 0; i < 4; ++i) fields += std::to_string(hash64(std::to_string(i)));
+  for (unsigned i = 0; i < 20; ++i)
+    REQUIRE(db.put(1, "alike" + std::to_string(i), fields + std::to_string(i)));
   REQUIRE(db->compact_sync());
   write_some(db, 1);
   REQUIRE(db->flush_sync());

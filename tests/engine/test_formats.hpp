@@ -15,7 +15,9 @@ namespace ouro::engine {
 class PartitionedTestTables {
  public:
   /// The default is so small that the files of small_options() have several partitions.
-  explicit PartitionedTestTables(std::size_t bytes = 30, std::size_t threshold = 0) {
+  explicit PartitionedTestTables(std::size_t bytes = 30, std::size_t threshold = 0,
+                                 bool with_dictionaries = true) {
+    dictionaries = with_dictionaries;
     partition_bytes = bytes;
     value_threshold = threshold;
   }
@@ -25,6 +27,7 @@ class PartitionedTestTables {
 
   static inline std::size_t partition_bytes = 0;  ///< 0: unpartitioned.
   static inline std::size_t value_threshold = 0;  ///< Of each TestDb; 0: no value files.
+  static inline bool dictionaries = true;         ///< In those value files.
 };
 
 /// Makes the calling test case, which has no sections of its own, run once for each format.

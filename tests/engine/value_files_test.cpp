@@ -1,6 +1,4 @@
 // Value files: partial reads, space, corruption and repair.
-#include "base/coding.hpp"
-#include "base/random.hpp"
 #include "engine/encryption/key_usage.hpp"
 #include "engine/maintenance.hpp"
 #include "engine/offline/repair.hpp"
@@ -9,6 +7,7 @@
 #include "engine/value_salvage.hpp"
 #include "tests/engine/db_fixture.hpp"
 #include "tests/engine/range_fixture.hpp"
+#include "tests/engine/value_fixture.hpp"
 
 #include <algorithm>
 #include <cmath>
@@ -20,95 +19,8 @@
 namespace ouro::engine::value_files_test {
 namespace {
 
-Options value_options() {
-  Options options = small_options();
-  options.memtable_bytes = options.table_file_bytes = options.wal_segment_bytes = 32 << 10;
-  options.memory_bytes = 1 << 20;
-  options.manifest_bytes = 1 << 20;
-  options.level_ratio = Options().level_ratio;
-  options.tables[0].split = [](std::string_view, std::string_view) {
-    return std::optional(ValueSplit{"head:", 8});
-  };
-  return options;
-}
-
-struct Fixture {
-  explicit Fixture(Options options = value_options()) : db(files, std::move(options)) {
-    REQUIRE(db.open());
-    upkeep().manage({});
-  }
-  Maintenance& upkeep() { return maintenance(*db); }
-  static std::string key(std::uint64_t number) { return "k" + std::to_string(100'000 + number); }
-
-  std::string noise(std::size_t size) {
-    std::string value;
-    while (value.size() < size) put_fixed(value, random.next());
-    return value;
-  }
-  void put(std::uint64_t number, const std::string& value) {
-    REQUIRE(db.put(0, key(number), model[key(number)] = value));
-    db.lane.run_all();
-  }
-  void flush() {
-    REQUIRE(db->flush_sync());
-    db.lane.run_all();
-  }
-  /// In scattered order, so that each value file spans all keys.
-  void fill(std::uint64_t count, std::size_t size = 2000) {
-    for (std::uint64_t i = 0; i < count; ++i) put(i * 7919 % count, noise(size));
-    flush();
-  }
-  void reclaim_all(unsigned permille) {
-    for (const std::uint64_t file : upkeep().table_files())
-      REQUIRE(upkeep().reclaim(file, {permille, 0, random.next()}));
-    db.lane.run_all();
-  }
-  std::vector<std::string> paths(std::string_view suffix = ".val") {
-    std::vector<std::string> found;
-    const auto names = files.list("db");
-    for (const std::string& name : *names)
-      if (name.ends_with(suffix)) found.push_back("db/" + name);
-    return found;
-  }
-  /// Of the files on disk to the live values.
-  double space_ratio() {
-    std::size_t stored = 0, live = 0;
-    for (const char* suffix : {".sst", ".val"})
-      for (const std::string& path : paths(suffix)) stored += *files.file_size(path);
-    for (const auto& [name, value] : model) live += value.size();
-    return static_cast<double>(stored) / static_cast<double>(live);
-  }
-  /// Flips byte `offset` of a key's value, in every value file that has it.
-  void corrupt(std::uint64_t number, std::size_t offset = 100) {
-    for (const std::string& path : paths())
-      if (const auto at = files.bytes(path).find(model.at(key(number)).substr(offset, 16));
-          at != std::string::npos)
-        files.flip(path, at);
-  }
-  void forbid_value_reads() {
-    files.fail_when([](sim::Operation operation, const std::string& path) {
-      return operation == sim::Operation::read && path.ends_with(".val")
-                 ? std::optional(ErrorCode::io)
-                 : std::nullopt;
-    });
-  }
-  std::string read(std::uint64_t number, ByteSlice slice) {
-    const auto found = db->get(0, key(number), {.body = slice});
-    REQUIRE((found && *found));
-    return std::string((*found)->view());
-  }
-  std::string head(std::uint64_t number) { return "head:" + model.at(key(number)).substr(0, 8); }
-  bool matches_model() { return db.content(0) == model; }
-
-  PartitionedTestTables format{200, 100};
-  sim::FileSystem files;
-  TestDb db;
-  SeededRandom random{1};
-  Content model;
-};
-
 TEST_CASE("reads of heads touch no value file", "[values]") {
-  Fixture t;
+  ValueFixture t;
   t.put(40, "small");
   t.fill(40);
   t.forbid_value_reads();
@@ -122,7 +34,7 @@ TEST_CASE("reads of heads touch no value file", "[values]") {
 }
 
 TEST_CASE("a slice of a value reads only its chunks", "[values]") {
-  Fixture t;
+  ValueFixture t;
   const std::string value = t.noise(100'000) + std::string(600'000, 'c') + t.noise(100'000);
   t.put(0, value);
   t.flush();
@@ -140,7 +52,7 @@ TEST_CASE("a slice of a value reads only its chunks", "[values]") {
 }
 
 TEST_CASE("a value that was read is cached, and a get keeps to its limit", "[values]") {
-  Fixture t;
+  ValueFixture t;
   t.fill(40);
   CHECK(code_of(t.db->get(0, t.key(3), {.bytes_max = 1000})) == ErrorCode::would_block);
   CHECK(t.read(3, {}) == t.model.at(t.key(3)));
@@ -150,7 +62,7 @@ TEST_CASE("a value that was read is cached, and a get keeps to its limit", "[val
 
 TEST_CASE("a fill copies few values, and overwrites stay within 1.5 times the live data",
           "[values]") {
-  Fixture t;
+  ValueFixture t;
   t.fill(600, 4000);
   CHECK(t.db->stats().compaction_bytes_written < 600 * 4000 / 2);
   double worst = 0;
@@ -163,7 +75,7 @@ TEST_CASE("a fill copies few values, and overwrites stay within 1.5 times the li
 }
 
 TEST_CASE("small value files are joined", "[values]") {
-  Fixture t;
+  ValueFixture t;
   for (std::uint64_t i = 0; i < 100; ++i) {
     t.put(i * 37 % 100, t.noise(200));
     t.flush();
@@ -183,7 +95,7 @@ TEST_CASE("the space of removed values comes back without further writes", "[val
     return key < expired_before && value.starts_with("head:") ? std::optional<std::string>("rest")
                                                               : std::nullopt;
   };
-  Fixture t(options);
+  ValueFixture t(options);
   t.fill(300);
   t.model.erase(t.model.begin(), t.model.find(t.key(150)));
   SECTION("deleted") {
@@ -216,7 +128,7 @@ TEST_CASE("the space of removed values comes back without further writes", "[val
 
 TEST_CASE("snapshots, iterators and checkpoints keep their values through a collection",
           "[values]") {
-  Fixture t;
+  ValueFixture t;
   t.fill(60);
   const Content before = t.model;
   REQUIRE(t.db->checkpoint("copy"));
@@ -235,7 +147,7 @@ TEST_CASE("snapshots, iterators and checkpoints keep their values through a coll
 
 TEST_CASE("samples find a few large values among many small ones, without reading them",
           "[values]") {
-  Fixture t;
+  ValueFixture t;
   for (std::uint64_t i = 0; i < 2000; ++i) t.put(i, t.noise(i % 700 == 350 ? 200'000 : 16));
   REQUIRE(t.db->compact_sync());
   t.forbid_value_reads();
@@ -250,7 +162,7 @@ TEST_CASE("samples find a few large values among many small ones, without readin
 }
 
 TEST_CASE("the scrub finds a corrupt value, and quarantine loses only its key", "[values]") {
-  Fixture t;
+  ValueFixture t;
   t.fill(100);
   t.corrupt(42);
   while (!t.db->scrub(5000).round_complete) {
@@ -275,7 +187,7 @@ TEST_CASE("the scrub finds a corrupt value, and quarantine loses only its key", 
 
 TEST_CASE("a corrupt value file goes once no reader can see its unreadable values",
           "[values][rot]") {
-  Fixture t;
+  ValueFixture t;
   for (std::uint64_t i = 0; i < 5; ++i) t.put(i, t.noise(2000));
   t.flush();
   t.corrupt(1);
@@ -305,7 +217,7 @@ TEST_CASE("a corrupt value file goes once no reader can see its unreadable value
 
 TEST_CASE("a corrupt table file is replaced before a corrupt value file that it points into",
           "[values]") {
-  Fixture t;
+  ValueFixture t;
   t.fill(100);
   REQUIRE(t.db->compact_sync());
   t.db.lane.run_all();
@@ -328,7 +240,7 @@ TEST_CASE("a crash at any step of a collection or a quarantine loses no readable
   SECTION("quarantine") { quarantines = true; }
   for (std::uint64_t step = 0;; ++step) {
     CAPTURE(step);
-    Fixture t;
+    ValueFixture t;
     t.fill(30);
     t.fill(10);
     if (quarantines) {
@@ -360,7 +272,7 @@ TEST_CASE("a crash at any step of a collection or a quarantine loses no readable
 }
 
 TEST_CASE("repair keeps every value that can still be read", "[values]") {
-  Fixture t;
+  ValueFixture t;
   t.fill(100);
   t.db.close();
   const std::string path = t.paths().front();
@@ -388,7 +300,7 @@ TEST_CASE("repair keeps every value that can still be read", "[values]") {
 
 TEST_CASE("value files are encrypted, and reclaiming each file replaces them all", "[values]") {
   const EncryptedTestDbs encrypted;
-  Fixture t;
+  ValueFixture t;
   t.fill(100);
   const std::vector<std::string> before = t.paths();
   const auto stored = list_stored_files(t.files, "db");
@@ -403,7 +315,7 @@ TEST_CASE("value files are encrypted, and reclaiming each file replaces them all
 }
 
 TEST_CASE("compaction moves the values of older table files", "[values]") {
-  Fixture t;
+  ValueFixture t;
   enable_value_files(*t.db, 1 << 20);
   t.fill(50);
   CHECK(t.paths().empty());

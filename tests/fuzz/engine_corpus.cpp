@@ -124,6 +124,25 @@ void add_values(Corpus& corpus) {
   }
 }
 
+// The last of several similar bodies, which uses the dictionary.
+void add_dictionary(Corpus& corpus) {
+  sim::FileSystem files;
+  ouro::check(files.create_directory("db").has_value());
+  Options options;
+  options.memtable_bytes = 4096;
+  TableStore store(options, files, 0);
+  store.directory = "db";
+  store.next_number = [] { return 1; };
+  store.value_dictionaries = true;
+  ValueWriter writer(store);
+  const std::string body = "the quick brown fox jumps over a lazy dog, and runs away";
+  std::string pointer;
+  for (int i = 0; i < 8; ++i) pointer = *writer.add(body, {});
+  ouro::check(value_pointer(pointer).stored_size < body.size() && writer.finish_file());
+  corpus["engine_value"].push_back(static_cast<char>(pointer.size()) + pointer +
+                                   files.bytes(value_path("db", 1)));
+}
+
 void add_encrypted(Corpus& corpus) {
   sim::FileSystem disk;
   SeededRandom random(1);
@@ -158,6 +177,7 @@ Corpus engine_corpus() {
   add_tables(corpus, 0);
   add_tables(corpus, 60);
   add_values(corpus);
+  add_dictionary(corpus);
   add_encrypted(corpus);
   return corpus;
 }

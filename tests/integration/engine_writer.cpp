@@ -86,6 +86,7 @@ class Writer {
     };
     db_ = expect(Db::open(options, files_, {commit_, flush_, {&compact_a_, &compact_b_}}));
     if (seed % 2 == 0) enable_value_files(*db_, 32);
+    if (seed % 4 == 0) enable_value_dictionaries(*db_);
   }
 
   std::uint64_t last() {

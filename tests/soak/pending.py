@@ -3,7 +3,6 @@
 # The soak has these checks. `--pending NAME` runs one; deleting its entry turns it on for good.
 DISABLED = {
     "first_copy": "a mirror's first copy meets faults too: the snapshot of a watch is lost with its leader",
-    "peak_disk": "the disk bound also holds during overwrites: the collection of value files is unbounded",
 }
 
 # These must be written together with the capability.

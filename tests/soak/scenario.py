@@ -68,9 +68,8 @@ class Scenario:
     def workloads(self):
         jobs = [(each.name, each.step, 1 / self.options.rate) for each in self.applications]
         jobs.append(("backups", self.backups.step, BACKUP_PAUSE))
-        if "peak_disk" not in pending.skipped(self.options.pending):
-            self.check_data()  # measures the live data
-            jobs.append(("peak disk", lambda: self.report.check("peak disk", self.disk_problems()), 5))
+        self.check_data()  # measures the live data
+        jobs.append(("peak disk", lambda: self.report.check("peak disk", self.disk_problems()), 5))
         return jobs
 
     def run_rounds(self):

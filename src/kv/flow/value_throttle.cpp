@@ -53,7 +53,9 @@ Duration pacing_delay(unsigned permille, std::size_t bytes) {
 
 // Only a backlog clears by waiting. A full disk or a failed flush is reported at once.
 unsigned backlog_of(const engine::Pressure& pressure) {
-  return pressure.reason == "memtables" || pressure.reason == "level 0" ? pressure.permille : 0;
+  const bool clears = pressure.reason == "memtables" || pressure.reason == "level 0" ||
+                      pressure.reason == "value garbage";
+  return clears ? pressure.permille : 0;
 }
 
 void BatchPacer::observe(const engine::Pressure& pressure) {

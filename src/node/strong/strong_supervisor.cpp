@@ -139,6 +139,8 @@ Task<Status> StrongSupervisor::maintain() {
       engine::enable_partitioned_tables(*database_.db());
     if (supports(state->feature_level, Feature::value_files))
       engine::enable_value_files(*database_.db(), parts_.config.value_threshold);
+    if (supports(state->feature_level, Feature::value_dictionaries))
+      engine::enable_value_dictionaries(*database_.db());
   }
   if (!attached_) co_return co_await attach();
   co_return co_await repair_files();

@@ -60,6 +60,7 @@ void Data::write_key(std::uint64_t id, bool absent, char* out) const {
 }
 
 std::string_view Data::value(std::uint64_t number) const {
+  if (!shape_.records.empty()) return shape_.records[number % shape_.records.size()];
   const std::uint64_t pieces = pool_.size() / shape_.value_bytes;
   return std::string_view(pool_).substr(number % pieces * shape_.value_bytes, shape_.value_bytes);
 }

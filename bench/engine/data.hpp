@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,8 @@ struct Shape {
   std::size_t value_bytes = 100;
   bool value_is_key = false;
   bool compressible = true;  ///< To half their size.
+  /// If there are any, these are the values, and `value_bytes` is their mean size.
+  std::span<const std::string> records = {};
 
   std::uint64_t raw_bytes() const { return keys * (key_bytes + value_bytes); }
 };

@@ -38,6 +38,9 @@ struct OpenOptions {
   /// RocksDB keeps values in blob files, with garbage collection. Ouro separates large values
   /// anyway.
   bool blobs = false;
+  bool dictionaries = true;  ///< In Ouro's value files.
+  /// Ouro's writer slows down under pressure, as in a node. RocksDB does that by itself.
+  bool paced = false;
 };
 
 /// Pairs for writers that run at the same time. Safe to use from any thread.

@@ -61,7 +61,8 @@ Build this_build() {
 class Ouro final : public Engine {
  public:
   explicit Ouro(const OpenOptions& open)
-      : commit_("commit", net::LaneClass::foreground),
+      : paced_(open.paced),
+        commit_("commit", net::LaneClass::foreground),
         flush_("flush", net::LaneClass::background),
         compaction_("compact", net::LaneClass::background) {
     auto db = engine::Db::open(options_for(open), files_, {commit_, flush_, compaction_});
@@ -69,9 +70,11 @@ class Ouro final : public Engine {
     db_ = std::move(*db);
     engine::enable_partitioned_tables(*db_);
     engine::enable_value_files(*db_);
+    if (open.dictionaries) engine::enable_value_dictionaries(*db_);
   }
 
   void put(std::string_view key, std::string_view value) override {
+    if (paced_) pace(value.size());
     for (;;) {
       const auto written = db_->commit_sync(one_put(key, value), engine::Durability::os);
       if (written) return;
@@ -130,6 +133,21 @@ class Ouro final : public Engine {
   std::uint64_t log_bytes() override { return db_->stats().log_bytes; }
 
  private:
+  /// At the rates of kv::pacing_delay().
+  void pace(std::size_t bytes) {
+    constexpr double midway_bytes_per_ms = (12 << 20) / 1000.0;
+    const unsigned permille = db_->pressure().permille;
+    if (permille <= 500 || permille >= 1000) return;
+    delay_ms_ +=
+        static_cast<double>(bytes) / midway_bytes_per_ms * (permille - 500) / (1000 - permille);
+    while (delay_ms_ >= 1) {
+      pause_milliseconds(1);
+      delay_ms_ -= 1;
+    }
+  }
+
+  const bool paced_;
+  double delay_ms_ = 0;
   net::PosixFileSystem files_;
   net::ThreadLane commit_, flush_, compaction_;
   std::unique_ptr<engine::Db> db_;  // last: it works on all of the above

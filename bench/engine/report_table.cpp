@@ -165,6 +165,12 @@ std::string to_table(const Report& report) {
   rate("cold: get, reads/s", "cold_get", ">= 1.2");
   table.figures("64 KiB: written per byte", "large_fill", "written",
                 report.ratio_to_rocksdb("large_fill", "written"), "<= 1", two_places);
+  rate("records: fill, writes/s", "record_fill", "");
+  rate("records: get, reads/s", "record_get", "");
+  table.figures("records: bytes per key", "record_overwrite", "bytes_per_key",
+                report.ratio_to_rocksdb("record_overwrite", "bytes_per_key"), "< 1");
+  table.details("  overwrites: peak disk / CPU us", "record_overwrite",
+                {"peak_disk", "total_cpu_us"});
   table.figures("instructions per get", "callgrind", "get_instructions",
                 report.ratio("callgrind", "get_instructions", false), "");
   table.figures("instructions per put", "callgrind", "put_instructions",

@@ -53,7 +53,13 @@ std::vector<Stage> stages_for(const Settings& settings) {
            .shape = large_shape(settings),
            .workloads = {{"large_fill", fill_and_rest, true}},
            .tokens = true,
-           .large = true}};
+           .large = true},
+          {.name = "records",
+           .shape = record_shape(settings),
+           .workloads = {{"record_fill", load_and_rest, true},
+                         {"record_get", get},
+                         {"record_overwrite", overwrite_twice}},
+           .tokens = true}};
 }
 
 /// One round's work on one stage.
@@ -88,12 +94,14 @@ class StageRun {
     const std::string what = std::string(workload.name) + " of " + contestant.kind.name +
                              ", round " + std::to_string(round_ + 1);
     if (interrupted() || lost_.count(contestant.kind.name + stage.name) != 0) return;
-    if ((stage.cold || stage.large) && contestant.kind.name == "leveldb") return;
+    const bool records = !stage.shape.records.empty();
+    if ((stage.cold || stage.large || records) && contestant.kind.name == "leveldb") return;
     const std::string directory = directory_of(stage, contestant);
     if (stage.cold && !workload.loads) evict_files(directory);
     constexpr std::size_t data_per_memory = 20;
     std::size_t memory = stage.cold ? stage.shape.raw_bytes() / data_per_memory : 0;
     if (stage.large) memory = 8 * stage.shape.raw_bytes() / large_fill_memtables;
+    if (records) memory = stage.shape.raw_bytes() / 4;
     auto metrics = in_child([&] {
       const std::uint64_t seed = settings_.seed + round_;
       const Data data(stage.shape, settings_.seed);
@@ -102,8 +110,10 @@ class StageRun {
                                                 .tokens = stage.tokens,
                                                 .count_log = workload.run == write_amplification,
                                                 .memory_bytes = memory,
-                                                .blobs = stage.large});
-      return workload.run({*engine, data, settings_.effort, seed});
+                                                .blobs = stage.large,
+                                                .dictionaries = settings_.dictionaries,
+                                                .paced = records});
+      return workload.run({*engine, data, settings_.effort, seed, directory});
     });
     if (!metrics) {
       results_.failures.push_back(what);

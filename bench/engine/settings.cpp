@@ -4,6 +4,7 @@
 #include <charconv>
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <functional>
 #include <map>
 
@@ -21,6 +22,8 @@ usage: engine [options]
                        seed_shape disk_bytes write_amplification callgrind; only if named, with
                        ten times the keys and a twentieth of their size as memory: cold_fill cold_get;
                        only if named, 140 memtables of 64 KiB values against BlobDB: large_fill
+  --records FILE       adds record_fill record_get record_overwrite, with the lines as values
+  --no-dictionaries    Ouro compresses each large value by itself
   --engines NAME[,..]  ouro rocksdb leveldb
   --keys N             of 16 + 100 bytes (1000000), and of the seed's 500 + 500 bytes
   --rounds N           the report has the medians (5)
@@ -54,6 +57,15 @@ std::vector<std::string> list(std::string_view text) {
   return names;
 }
 
+std::vector<std::string> read_records(const std::string& path) {
+  std::ifstream file(path);
+  std::vector<std::string> records;
+  for (std::string line; std::getline(file, line);)
+    if (!line.empty()) records.push_back(line);
+  if (file.bad() || records.empty()) wrong("cannot read records from " + path);
+  return records;
+}
+
 void make_quick(Settings& settings) {
   settings.quick = true;
   settings.keys = 100'000;
@@ -70,6 +82,8 @@ void apply(Settings& settings, std::string_view option, std::string_view value) 
     settings.only = list(value);
   } else if (is("--engines")) {
     settings.engines = list(value);
+  } else if (is("--records")) {
+    settings.records = read_records(std::string(value));
   } else if (is("--keys")) {
     settings.keys = number<std::uint32_t>(option, value);
     settings.seed_shape_keys = 0;
@@ -95,19 +109,30 @@ void apply(Settings& settings, std::string_view option, std::string_view value) 
 }  // namespace
 
 const std::vector<std::string>& workload_names() {
-  static const std::vector<std::string> names{"fillrandom",  "get",
-                                              "get_missing", "scan",
-                                              "multiget",    "overwrite_while_reading",
-                                              "durable",     "seed_shape",
-                                              "disk_bytes",  "write_amplification",
-                                              "cold_fill",   "cold_get",
-                                              "large_fill",  "callgrind"};
+  static const std::vector<std::string> names{"fillrandom",      "get",
+                                              "get_missing",     "scan",
+                                              "multiget",        "overwrite_while_reading",
+                                              "durable",         "seed_shape",
+                                              "disk_bytes",      "write_amplification",
+                                              "cold_fill",       "cold_get",
+                                              "large_fill",      "callgrind",
+                                              "record_fill",     "record_get",
+                                              "record_overwrite"};
   return names;
+}
+
+Shape record_shape(const Settings& settings) {
+  std::size_t bytes = 0;
+  for (const std::string& record : settings.records) bytes += record.size();
+  return {.keys = settings.keys,
+          .value_bytes = bytes / std::max<std::size_t>(settings.records.size(), 1),
+          .records = settings.records};
 }
 
 bool Settings::wants(std::string_view workload) const {
   if (!only.empty()) return std::find(only.begin(), only.end(), workload) != only.end();
   if (workload.starts_with("cold_") || workload == "large_fill") return false;  // they take minutes
+  if (workload.starts_with("record_")) return !records.empty();
   // Ten overwrites of a small set are no compaction to speak of.
   if (workload == "write_amplification") return !quick;
   return workload != "callgrind" || callgrind;
@@ -134,6 +159,8 @@ Settings parse_arguments(int count, char** arguments) {
       settings.load_once = true;
     } else if (option == "--quick") {
       make_quick(settings);
+    } else if (option == "--no-dictionaries") {
+      settings.dictionaries = false;
     } else if (option == "--json") {
       settings.json = true;
     } else if (option == "--markdown") {
@@ -152,6 +179,8 @@ Settings parse_arguments(int count, char** arguments) {
   for (const std::string& name : settings.only)
     if (std::find(known.begin(), known.end(), name) == known.end())
       wrong("unknown workload " + name);
+  for (const std::string& name : settings.only)
+    if (name.starts_with("record_") && settings.records.empty()) wrong(name + " needs --records");
   for (const std::string& name : settings.engines)
     if (name != "ouro" && name != "rocksdb" && name != "leveldb") wrong("unknown engine " + name);
   if (settings.seed_shape_keys == 0) settings.seed_shape_keys = settings.keys;

@@ -28,6 +28,8 @@ struct Settings {
   std::vector<std::string> only;     ///< Workloads; empty: all that belong to the run.
   std::vector<std::string> engines;  ///< Empty: all.
   std::string directory;             ///< Empty: a fresh one, removed afterwards.
+  std::vector<std::string> records;  ///< The lines of --records.
+  bool dictionaries = true;
   bool callgrind = false;
   /// The other side of --callgrind: a run of one operation ("get" or "put") of one engine.
   std::string callgrind_operation;
@@ -50,6 +52,8 @@ constexpr std::size_t large_fill_memtables = 140;
 inline Shape large_shape(const Settings& settings) {
   return {large_fill_memtables * (1 + settings.keys / 977), 16, 64 << 10, false, false};
 }
+
+Shape record_shape(const Settings& settings);
 
 /// What --only takes.
 const std::vector<std::string>& workload_names();

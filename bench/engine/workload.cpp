@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <ctime>
+#include <filesystem>
 #include <mutex>
 #include <thread>
 
@@ -135,6 +137,18 @@ void wait_until_idle() {
     if (bytes != before) quiet = 0;
     before = bytes;
   }
+}
+
+/// Without the logs.
+double data_file_bytes(const std::string& directory) {
+  std::uintmax_t bytes = 0;
+  for (const auto& entry : std::filesystem::directory_iterator(directory)) {
+    if (entry.path().extension() != ".sst" && entry.path().extension() != ".val") continue;
+    std::error_code removed;
+    const std::uintmax_t size = entry.file_size(removed);
+    if (!removed) bytes += size;
+  }
+  return static_cast<double>(bytes);
 }
 
 Metrics fill(const Run& run) {
@@ -285,6 +299,25 @@ Metrics get_uniform_and_hot(const Run& run) {
   metrics["hot_ops_per_s"] = of_hot.at("ops_per_s");
   metrics["hot_p50_us"] = of_hot.at("p50_us");
   return metrics;
+}
+
+Metrics overwrite_twice(const Run& run) {
+  const std::uint64_t count = run.data.shape().keys, writes_per_sample = 1 + count / 200;
+  const double live = data_file_bytes(run.directory);
+  double peak = live;
+  SeededRandom random(run.seed);
+  KeyBlock keys(run.data, 1);
+  const std::clock_t begin = std::clock();
+  for (std::uint64_t i = 0; i < 2 * count; ++i) {
+    keys.set(0, random.below(count));
+    run.engine.put(keys[0], run.data.value(random.next()));
+    if (i % writes_per_sample == 0) peak = std::max(peak, data_file_bytes(run.directory));
+  }
+  wait_until_idle();
+  const double cpu_us = static_cast<double>(std::clock() - begin) * 1e6 / CLOCKS_PER_SEC;
+  return {{"bytes_per_key", live / static_cast<double>(count)},
+          {"peak_disk", peak / live},
+          {"total_cpu_us", cpu_us / static_cast<double>(2 * count)}};
 }
 
 Metrics write_amplification(const Run& run) {

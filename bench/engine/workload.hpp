@@ -6,6 +6,7 @@
 #include "bench/engine/measure.hpp"
 
 #include <cstdint>
+#include <string>
 
 namespace ouro::bench {
 
@@ -24,6 +25,7 @@ struct Run {
   const Data& data;
   const Effort& effort;
   std::uint64_t seed;
+  std::string directory = {};
 };
 
 /// Puts every key once, in random order; then settles, which is timed on its own.
@@ -53,5 +55,8 @@ Metrics get_uniform_and_hot(const Run& run);
 /// Overwrites everything several times: bytes written per byte of keys (with their tokens) and
 /// values, to logs and to tables.
 Metrics write_amplification(const Run& run);
+/// Overwrites twice as many random keys as there are. "peak_disk" is the greatest size of the table
+/// and value files, relative to that before. "total_cpu_us" is per write, until compaction rests.
+Metrics overwrite_twice(const Run& run);
 
 }  // namespace ouro::bench

@@ -457,7 +457,7 @@ Task<Status> ArcPull::copy_log(ArcSeed* seed) {
       part.log.emplace_back(entry.dot, std::move(entry.data_key));
     }
     Task<Status> storing =
-        seed != nullptr ? seed->add_log(part.log) : merge(std::move(part), nullptr, nullptr);
+        seed != nullptr ? seed->add_log(part) : merge(std::move(part), nullptr, nullptr);
     const Status merged = co_await std::move(storing);
     if (!merged) co_return merged;
     log_position_ = order.after;

@@ -2,6 +2,7 @@
 
 #include "engine/maintenance.hpp"
 #include "kv/flow/committed.hpp"
+#include "kv/storage/summary_rows.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/transfer/seed_loader.hpp"
 #include "runtime/coroutine.hpp"
@@ -9,6 +10,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string>
+#include <utility>
 
 namespace ouro::kv {
 namespace {
@@ -60,9 +63,10 @@ Task<Status> ArcSeed::add(Chunk chunk) {
   co_return Status();
 }
 
-Task<Status> ArcSeed::add_log(const std::vector<std::pair<Dot, std::string>>& entries) {
+Task<Status> ArcSeed::add_log(const StreamPart& page) {
   engine::Batch batch;
-  for (const auto& [dot, key] : entries) batch.put(changes_table, change_key(arc_, dot), key);
+  for (const auto& [dot, key] : page.log) batch.put(changes_table, change_key(arc_, dot), key);
+  add_summary(batch, arc_, page.log_summary);
   return commit(std::move(batch));
 }
 

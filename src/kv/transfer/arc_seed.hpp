@@ -6,9 +6,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <string>
-#include <utility>
-#include <vector>
 
 namespace ouro::kv {
 
@@ -27,8 +24,8 @@ class ArcSeed {
   Task<Status> begin(DotSet clock);
   /// Each chunk of a full round, in order.
   Task<Status> add(Chunk chunk);
-  /// Entries of the source's dot log.
-  Task<Status> add_log(const std::vector<std::pair<Dot, std::string>>& entries);
+  /// A page of the source's dot log, with its summary.
+  Task<Status> add_log(const StreamPart& page);
   /// Replaces the marker with the clock.
   Task<Status> finish();
   /// After an error: has the lane remove the files that were not installed.

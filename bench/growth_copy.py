@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from growth_data import BUCKET, PUT, WRITERS, scrambled, send_batch
 from growth_meter import Meter
-from growth_nodes import TRANSFER_SECONDS_MAX, Failure, Server, harness, temporary_cluster
+from growth_nodes import TRANSFER_SECONDS_MAX, Failure, Server, temporary_cluster, use_binary
 from growth_operations import UNTHROTTLED, set_bucket
 
 CASES = {f"{kind}-{size}": (kind == "strong", size) for kind in ("eventual", "strong") for size in (100, 1024, 65536)}
@@ -97,9 +97,10 @@ def print_copy_costs(cases: Sequence[str], binaries: Sequence[str], rounds: int,
     for case in cases:
         runs: dict[str, list[tuple[float, ...]]] = {binary: [] for binary in binaries}
         for binary in list(binaries) * rounds:
-            harness.OURO = binary
+            use_binary(binary)
             runs[binary].append(dataclasses.astuple(copy_cost(case, scale, flags)))
-        costs = {binary: CopyCost(*map(statistics.median, zip(*rows))) for binary, rows in runs.items()}
+        costs = {binary: CopyCost(*(statistics.median(column) for column in zip(*rows)))
+                 for binary, rows in runs.items()}
         baseline = costs[binaries[0]]
         for binary, cost in costs.items():
             relative = (cost.source_cpu + cost.receiver_cpu) / (baseline.source_cpu + baseline.receiver_cpu)

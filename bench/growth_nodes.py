@@ -25,6 +25,11 @@ class Failure(Exception):
     """The benchmark cannot continue, or it found wrong data."""
 
 
+def use_binary(path: str) -> None:
+    """For the servers and commands that start from now on."""
+    harness.OURO = path
+
+
 class Server:
     """One `ouro serve` on loopback. request() may be called from any thread."""
 

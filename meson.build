@@ -107,7 +107,7 @@ if meson.can_run_host_binaries() and get_option('b_sanitize') == 'none'
   foreach command : ['add', 'api', 'auth', 'backup', 'bench', 'bucket', 'certificate', 'cluster', 'completion', 'config',
       'debug', 'del', 'demo', 'doctor', 'edit', 'encryption', 'engine', 'export', 'get', 'help', 'hints', 'import', 'index',
       'lease', 'lock', 'man', 'members', 'node', 'patch', 'put', 'query', 'repair', 'resolve', 'ring', 'role', 'scan', 'scrub', 'security', 'serve', 'token',
-      'top', 'transfers', 'txn', 'update', 'user', 'version', 'watch']
+      'top', 'transfers', 'trigger', 'txn', 'update', 'user', 'version', 'watch']
     manual += 'ouro-' + command + '.1'
   endforeach
   custom_target('manual', output: manual, command: [ouro, 'man', '--into', '@OUTDIR@'], install: true,

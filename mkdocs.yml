@@ -107,6 +107,7 @@ nav:
           - reference/python.md
           - reference/typescript.md
           - reference/import-export.md
+          - reference/triggers.md
       - Operations:
           - reference/runbook.md
           - reference/settings.md

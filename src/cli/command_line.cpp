@@ -65,7 +65,7 @@ void add_all_commands(CLI::App& app, Chosen& chosen) {
           {add_key_commands, add_edit, add_scans, add_watch, add_buckets, add_export, add_import});
   section("Documents, counters and sets", {add_patch, add_addition, add_member_commands});
   section("Indexes and queries", {add_indexes, add_query});
-  section("Strong buckets", {add_strong_commands});
+  section("Strong buckets", {add_strong_commands, add_trigger});
   section("Cluster administration", {add_cluster, add_ring, add_inspection, add_operations,
                                      add_scrub, add_top, add_doctor, add_backup, add_bench});
   section("Access control", {add_access});

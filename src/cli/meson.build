@@ -96,12 +96,24 @@ cli_units = {
     'commands/watch.cpp',
     'commands/watch_failover.cpp',
   ),
+  'cli_tables': files(
+    'tables/checkpoint.cpp',
+    'tables/export_folder.cpp',
+    'tables/export_format.cpp',
+    'tables/lambda_event.cpp',
+    'tables/shard_delivery.cpp',
+    'tables/stream_delivery.cpp',
+    'tables/table_client.cpp',
+    'tables/table_export.cpp',
+    'tables/table_import.cpp',
+    'tables/trigger_command.cpp',
+  ),
 }
 
 cli_libraries = []
 foreach name, sources : cli_units
   cli_libraries += static_library(name, sources,
-    dependencies: [server, backup, client, net, import_formats, json, cli11, fmt],
+    dependencies: [server, backup, client, net, import_formats, json, cli11, fmt, zlib],
     override_options: light_optimization + no_unity.get(name, large_units))
 endforeach
 cli = declare_dependency(link_with: cli_libraries, dependencies: [server, backup, client, net, import_formats])

@@ -12,5 +12,6 @@ suites += {'cli': [
     'manual_test.cpp',
     'recover_report_test.cpp',
     'region_report_test.cpp',
+    'table_commands_test.cpp',
     'typed_buckets_test.cpp',
   ), [cli, json]]}

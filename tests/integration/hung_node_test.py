@@ -103,11 +103,13 @@ class EveryCommand(unittest.TestCase):
         "cluster fallback-nodes": ["n"],
         "cluster lost": ["n1"],
         "del": ["b", "k"],
+        "export": ["b"],
         "hints sync": ["n1"],
         "lock": ["b", "name", "--", "true"],
         "members add": ["b", "k", "m"],
         "members remove": ["b", "k", "m"],
         "query": ["b", "i"],
+        "trigger": ["table", "--name", "n", "--url", f"http://127.0.0.1:{cluster.free_ports(1)}/"],
     }
 
     @classmethod
@@ -135,8 +137,8 @@ class EveryCommand(unittest.TestCase):
         def problem_of(words, rest):
             with Stub(hangs=True) as hung, Stub(hangs=False) as live:
                 code, errors = finish(start(*words, "--node", f"{hung.address},{live.address}", *rest, cwd=self.folder))
-            # edit and resolve begin with a batch of reads, a query only reads, and an unused lease expires.
-            may_post = words[0] in ("edit", "resolve", "query", "lock")
+            # edit, resolve and trigger begin with reads, a query only reads, and an unused lease expires.
+            may_post = words[0] in ("edit", "resolve", "query", "trigger", "lock")
             wrote = not may_post and any(method != "GET" for method, _ in hung.requests)
             served = any(path != "/livez" for _, path in live.requests)
             if code in (None, 5, 6) or wrote or not served:

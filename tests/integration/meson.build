@@ -108,6 +108,8 @@ other_tests = [
   'told',
   'trace',
   'types_backup',
+  'table_transfer',
+  'trigger',
   'types_cli',
   'values',
   'watch_command',

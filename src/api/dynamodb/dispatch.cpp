@@ -59,8 +59,8 @@ constexpr OmittedFeature omitted_features[]{
     {"Replica", "global tables; place the bucket in several regions"},
     {"Backup", "AWS backups; use `ouro backup`"},
     {"Restore", "AWS backups; use `ouro backup`"},
-    {"Import", "imports from S3; use BatchWriteItem"},
-    {"Export", "exports to S3; use Scan"},
+    {"Import", "imports from S3; use `ouro import --table`"},
+    {"Export", "exports to S3; use `ouro export --table`"},
     {"Policy", "resource policies; use roles and grants"},
 };
 

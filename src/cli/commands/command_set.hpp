@@ -156,6 +156,7 @@ void add_security(CLI::App& app, Chosen& chosen);
 void add_serve(CLI::App& app, Chosen& chosen);
 void add_shell(CLI::App& app, Chosen& chosen);
 void add_top(CLI::App& app, Chosen& chosen);
+void add_trigger(CLI::App& app, Chosen& chosen);
 void add_watch(CLI::App& app, Chosen& chosen);
 
 }  // namespace ouro::cli

@@ -11,6 +11,7 @@
 #include "cli/plural.hpp"
 #include "cli/progress.hpp"
 #include "cli/report.hpp"
+#include "cli/tables/table_transfer.hpp"
 #include "cli/terminal_text.hpp"
 
 #include <fmt/format.h>
@@ -25,6 +26,7 @@ namespace {
 
 struct ExportArguments : ScanArguments {
   std::string file = "-";
+  std::optional<std::string> table;
 };
 
 /// Writes the line of each listed key. An ordinary listing has neither siblings nor metadata, so
@@ -181,6 +183,13 @@ std::optional<std::string> doubt_about_bucket(BatchClient& batches, client::Clie
                                                   : "is unknown: it has no keys and no properties");
 }
 
+void warn_about_tables(BatchClient& batches, const std::string& bucket) {
+  const std::optional<Json> properties = batches.bucket_properties(bucket);
+  if (properties && properties->value("type", "") == "dynamodb")
+    say("warning: the bucket holds DynamoDB tables, and this export cannot be imported into a "
+        "table; use ouro export --table TABLE, or ouro backup");
+}
+
 bool holds_data(const std::string& file) {
   std::error_code error;
   const std::uintmax_t size = std::filesystem::file_size(file, error);
@@ -188,6 +197,7 @@ bool holds_data(const std::string& file) {
 }
 
 int run_export(const ExportArguments& arguments) {
+  if (arguments.table) return export_table(arguments, *arguments.table, arguments.file);
   Result<client::Client> client = client_for(arguments.reach);
   if (!client) return tell_failure(client.error(), false);
   BatchClient batches(*client, arguments.reach.timeout_ms);
@@ -213,6 +223,7 @@ int run_export(const ExportArguments& arguments) {
   }
   if (const Status kept = (*file)->commit(); !kept) return tell_failure(kept.error(), false);
   if (doubt) say("warning: " + *doubt + "; check the name with: ouro bucket list");
+  warn_about_tables(batches, arguments.bucket);
   say("exported " + with_noun(written, type == "set" ? "member" : "key"));
   return done;
 }
@@ -224,7 +235,8 @@ void add_export(CLI::App& app, Chosen& chosen) {
   arguments->must_be_complete = true;
   CLI::App& command = add_command(app, "export", "Export a bucket as newline-delimited JSON",
                                   "  ouro export cities --file cities.ndjson\n"
-                                  "  ouro export accounts --snapshot --file accounts.ndjson");
+                                  "  ouro export accounts --snapshot --file accounts.ndjson\n"
+                                  "  ouro export --table orders --file orders.json.gz");
   add_range(command, *arguments);
   command
       .add_option("--file", arguments->file,
@@ -232,8 +244,17 @@ void add_export(CLI::App& app, Chosen& chosen) {
       ->capture_default_str();
   command.add_flag("--snapshot", arguments->snapshot, "Export a strong bucket as of one instant")
       ->excludes("--partial");
+  command
+      .add_option("--table", arguments->table,
+                  "Export this table as DynamoDB JSON, gzipped if the file ends in .gz")
+      ->excludes("--prefix", "--start", "--end", "--partial", "--scope");
+  command.get_option("BUCKET")->required(false)->description(
+      "Required, except that --table defaults to dynamodb");
   add_nodes(command, arguments->reach);
-  on_chosen(command, chosen, [arguments] { return run_export(*arguments); });
+  command.callback([&command, &chosen, arguments] {
+    if (!arguments->table && command.count("BUCKET") == 0) throw CLI::RequiredError("BUCKET");
+    chosen.action = [arguments] { return run_export(*arguments); };
+  });
 }
 
 }  // namespace ouro::cli

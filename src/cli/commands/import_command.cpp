@@ -6,6 +6,7 @@
 #include "cli/interchange/record_input.hpp"
 #include "cli/progress.hpp"
 #include "cli/report.hpp"
+#include "cli/tables/table_transfer.hpp"
 #include "cli/terminal_text.hpp"
 #include "kv/model/index/path.hpp"
 #include "runtime/timestamp.hpp"
@@ -18,6 +19,7 @@ namespace {
 struct ImportArguments {
   Reach reach;
   ImportOptions options;
+  std::optional<std::string> table;
   std::string file, format, delimiter, utc_offset, records, decimal_separator;
   std::vector<std::string> column_types;
   bool dry_run = false;
@@ -80,6 +82,9 @@ std::optional<Error> import_records(RecordReader& reader, Importer& importer) {
 }
 
 int run_import(const ImportArguments& arguments) {
+  if (arguments.table)
+    return import_table(arguments.reach, {arguments.options.bucket, *arguments.table,
+                                          arguments.file, arguments.dry_run});
   Result<ImportOptions> options = import_options(arguments);
   if (!options) return tell_failure(options.error(), false);
   const Result<client::Client> client = client_for(arguments.reach);
@@ -113,7 +118,8 @@ void add_import(CLI::App& app, Chosen& chosen) {
   CLI::App& command =
       add_command(app, "import", "Import keys from an export, JSON, CSV, Consul or etcd",
                   "  ouro import cities.ndjson\n  ouro import cities.csv --bucket towns\n"
-                  "  ouro import users.jsonl.gz --bucket users --key-field id");
+                  "  ouro import users.jsonl.gz --bucket users --key-field id\n"
+                  "  ouro import orders.json.gz --table orders");
   command.add_option("FILE", arguments->file, "Input file, plain or gzipped; - for standard input")
       ->required();
   command.add_option("--bucket", options.bucket,
@@ -149,6 +155,12 @@ void add_import(CLI::App& app, Chosen& chosen) {
                      "Encoding of a file that is not Unicode, such as windows-1252");
   command.add_option("--utc-offset", arguments->utc_offset,
                      "Offset of expiry times that have none: UTC, or such as +01:00");
+  command
+      .add_option("--table", arguments->table,
+                  "Import DynamoDB JSON into this table; FILE may be an AWS export's folder")
+      ->excludes("--format", "--key-field", "--value-field", "--generate-keys", "--records",
+                 "--column-type", "--decimal-separator", "--header-line", "--delimiter",
+                 "--encoding", "--utc-offset");
   command.add_flag("--dry-run", arguments->dry_run, "Validate the file without importing it");
   add_nodes(command, arguments->reach);
   on_chosen(command, chosen, [arguments] { return run_import(*arguments); });

@@ -153,9 +153,10 @@ bool Importer::check_type(const ImportRecord& record, const BucketLimits& limits
     return false;
   }
   if (has_tables)
-    say_error(fmt::format("line {}: cannot import into bucket \"{}\", which holds DynamoDB tables",
-                          record.line, record.bucket),
-              "write items through the DynamoDB API, or copy tables with ouro backup");
+    say_error(
+        fmt::format("line {}: cannot import into bucket \"{}\", which holds DynamoDB tables",
+                    record.line, record.bucket),
+        "pass --table TABLE to both the export and the import, or copy tables with ouro backup");
   else
     say_error(
         fmt::format("line {} has type {}, but bucket \"{}\" has type {}; the import stopped there",

@@ -412,6 +412,9 @@ Result<ImportRecord> RecordBuilder::build_from_named_fields(InputObject object,
 }
 
 Result<ImportRecord> RecordBuilder::build(InputObject object) {
+  if (!options_.names_fields() && !table_ && object.fields.size() == 1 &&
+      object.find("Item") != nullptr)
+    return line_error(object.line, "this looks like DynamoDB JSON; pass --table TABLE");
   Result<ImportRecord> record = start_record(object);
   if (!record) return record;
   if (options_.names_fields())
@@ -426,7 +429,7 @@ Result<ImportRecord> RecordBuilder::build(InputObject object) {
   if (has_form_of_item_key(record->key))
     warn_once(object.line,
               "this looks like an export of DynamoDB tables; import cannot recreate tables, so "
-              "copy them with ouro backup");
+              "copy them with --table TABLE on both commands, or with ouro backup");
   record->type = record_type(object, record->bucket);
   Result<StoredValue> value = read_stored_value(object, record->type == "set");
   if (!value) return value.error();

@@ -54,6 +54,17 @@ ErrorDocument read_error(const Json& object) {
           object.value("birth", std::uint64_t{0})};
 }
 
+/// The code is the name of the exception, without its namespace.
+ErrorDocument read_dynamodb_error(unsigned status, const Json& object) {
+  const std::string type = text_of(object, "__type");
+  const std::string code = type.substr(type.rfind('#') + 1);
+  return {.status = status,
+          .code = code,
+          .detail = text_of(object, "message"),
+          .retryable = status == 503 || code == "ThrottlingException",
+          .indeterminate = status >= 500 && status != 503 && status != 507};
+}
+
 OperationResult read_result(const Json& object) {
   OperationResult result{
       object.at("status").get<unsigned>(), {}, text_of(object, "etag"), text_of(object, "context")};
@@ -173,7 +184,9 @@ Outcome<std::string> encode_transaction(const Transaction& transaction, const st
 }
 
 ErrorDocument decode_error(unsigned status, std::string_view body) {
-  Outcome<ErrorDocument> document = decode<ErrorDocument>(body, read_error);
+  Outcome<ErrorDocument> document = decode<ErrorDocument>(body, [status](const Json& object) {
+    return object.contains("__type") ? read_dynamodb_error(status, object) : read_error(object);
+  });
   return document ? *std::move(document) : ErrorDocument{status};
 }
 

@@ -1,0 +1,123 @@
+#include "cli/tables/export_format.hpp"
+
+#include "base/text.hpp"
+#include "cli/interchange/record.hpp"
+#include "dynamodb/keys.hpp"
+#include "dynamodb/wire.hpp"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace ouro::cli {
+namespace {
+
+constexpr std::size_t export_data_files_max = 1'000'000;
+
+std::string manifest_text(const InputObject& object, std::string_view name) {
+  const InputField* const field = object.find(name);
+  return field != nullptr && field->kind != InputField::Kind::null ? field->text : "";
+}
+
+Result<std::uint64_t> manifest_item_count(const InputObject& object) {
+  const auto count = parse_integer<std::uint64_t>(manifest_text(object, "itemCount"));
+  if (!count) return line_error(object.line, "itemCount is missing or not a whole number");
+  return *count;
+}
+
+/// `owner` is the table or one of its indexes.
+cluster::KeySchema described_schema(const nlohmann::json& table, const nlohmann::json& owner) {
+  cluster::KeySchema schema;
+  for (const nlohmann::json& element : owner.at("KeySchema")) {
+    cluster::KeyAttribute& key =
+        element.at("KeyType") == "HASH" ? schema.partition : schema.sort.emplace();
+    key.name = element.at("AttributeName").get<std::string>();
+    for (const nlohmann::json& attribute : table.at("AttributeDefinitions")) {
+      if (attribute.at("AttributeName") != element.at("AttributeName")) continue;
+      if (attribute.at("AttributeType") == "N") key.type = cluster::KeyType::number;
+      if (attribute.at("AttributeType") == "B") key.type = cluster::KeyType::binary;
+    }
+  }
+  return schema;
+}
+
+}  // namespace
+
+Result<std::uint64_t> read_summary_manifest(TextInput& input) {
+  const Result<InputObject> summary = read_json_object(input);
+  if (!summary) return summary.error();
+  if (const std::string format = manifest_text(*summary, "outputFormat"); format != "DYNAMODB_JSON")
+    return line_error(summary->line,
+                      fmt::format("outputFormat is {}; export the table as DYNAMODB_JSON",
+                                  quoted_excerpt(format)));
+  if (const std::string type = manifest_text(*summary, "exportType");
+      !type.empty() && type != "FULL_EXPORT")
+    return line_error(summary->line,
+                      fmt::format("exportType is {}; make a full export", quoted_excerpt(type)));
+  return manifest_item_count(*summary);
+}
+
+Result<std::vector<ExportDataFile>> read_files_manifest(TextInput& input, std::uint64_t total) {
+  std::vector<ExportDataFile> files;
+  std::uint64_t listed = 0;
+  while (peek_json(input) || input.error()) {
+    const Result<InputObject> entry = read_json_object(input);
+    if (!entry) return entry.error();
+    const Result<std::uint64_t> count = manifest_item_count(*entry);
+    if (!count) return count.error();
+    const std::string key = manifest_text(*entry, "dataFileS3Key");
+    const std::string name = key.substr(key.rfind('/') + 1);
+    if (name.empty()) return line_error(entry->line, "dataFileS3Key names no file");
+    if (files.size() == export_data_files_max)
+      return line_error(entry->line, fmt::format("more than {} files", export_data_files_max));
+    files.push_back({"data/" + name, *count});
+    listed += *count;
+  }
+  if (listed == total) return files;
+  return Error{
+      ErrorCode::corruption,
+      fmt::format("its item count is {}, but the summary's is {}; download the export again",
+                  listed, total)};
+}
+
+Result<std::string> exported_item(const InputObject& line) {
+  if (const InputField* const item = line.find("Item")) {
+    if (item->kind == InputField::Kind::other && item->text.starts_with('{')) return item->text;
+    return line_error(line.line, R"(field "Item" is not an object)");
+  }
+  if (line.find("bucket") != nullptr)
+    return line_error(line.line,
+                      "this is an export of a bucket, which cannot be imported into a table; make "
+                      "one with ouro export --table TABLE");
+  if (line.find("Keys") != nullptr)
+    return line_error(line.line, "this is an incremental export; make a full export");
+  return line_error(line.line, R"(expected DynamoDB JSON, such as {"Item":{"id":{"S":"a"}}})");
+}
+
+ItemValidator::ItemValidator(const nlohmann::json& table) : key_(described_schema(table, table)) {
+  for (const char* const kind : {"GlobalSecondaryIndexes", "LocalSecondaryIndexes"}) {
+    if (!table.contains(kind)) continue;
+    for (const nlohmann::json& index : table.at(kind))
+      if (index.value("IndexStatus", "") != "DELETING")
+        indexes_[index.at("IndexName").get<std::string>()] = described_schema(table, index);
+  }
+}
+
+Result<std::string> ItemValidator::key_of(const std::string& item_json) const {
+  const auto invalid = [](const dynamodb::Error& error) {
+    return Error{ErrorCode::invalid_argument, error.message};
+  };
+  JsonTree tree;
+  const dynamodb::Result<dynamodb::Json> json = dynamodb::parse_request(item_json, tree);
+  if (!json) return invalid(json.error());
+  const dynamodb::Result<dynamodb::Item> item = dynamodb::parse_item(*json);
+  if (!item) return invalid(item.error());
+  for (const auto& [name, schema] : indexes_)
+    if (const dynamodb::Status valid = dynamodb::check_index_key(name, schema, *item); !valid)
+      return invalid(valid.error());
+  dynamodb::Result<std::string> key = dynamodb::key_of_item("", key_, *item);
+  if (!key) return invalid(key.error());
+  return *std::move(key);
+}
+
+}  // namespace ouro::cli

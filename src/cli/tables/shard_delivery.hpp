@@ -1,0 +1,83 @@
+// Delivers the records of one stream shard to a trigger's handler, a batch at a time.
+#pragma once
+
+#include "cli/tables/lambda_event.hpp"
+#include "cli/tables/table_client.hpp"
+#include "client/sdk/limiter.hpp"
+
+#include <ouro/sdk/lock.hpp>
+
+#include <atomic>
+#include <chrono>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+
+namespace ouro::cli {
+
+/// The member of GetShardIterator's and GetRecords' responses with the iterator's position. It lets
+/// the checkpoint of a shard without records advance, which would otherwise expire.
+constexpr const char* iterator_position_member = "OuroSequenceNumber";
+
+/// What the shards of a trigger share.
+struct DeliveryRoute {
+  TableClient tables;
+  net::HttpClientRequest handler;
+  unsigned batch_size = 0;
+  /// Each request to the handler holds a permit.
+  std::unique_ptr<sdk::Limiter> requests;
+};
+
+/// Runs on a thread of its own until the shard ends, the lock is lost, reading fails for good, or
+/// stop() is called. It retries a failed batch without limit. Thread-safe.
+class ShardDelivery {
+ public:
+  struct Position {
+    std::string stream, shard;
+    std::string next;  ///< As in TriggerCheckpoint.
+  };
+
+  struct State {
+    std::string next{};
+    bool delivered = false;  ///< Any record, since the previous take_state().
+    bool finished = false;   ///< The shard is closed, and all its records are delivered.
+    bool running = true;
+    std::optional<sdk::Failure> failure{};
+  };
+
+  /// `route` and `lock` must outlive it.
+  ShardDelivery(const DeliveryRoute& route, const sdk::Lock& lock, Position start);
+  ~ShardDelivery();
+  ShardDelivery(const ShardDelivery&) = delete;
+  ShardDelivery& operator=(const ShardDelivery&) = delete;
+
+  /// The batch in flight still completes.
+  void stop() { stopped_ = true; }
+  State take_state();
+
+ private:
+  void run();
+  /// True at the end of the shard.
+  sdk::Outcome<bool> deliver_pages();
+  TableClient::Response read_page();
+  /// False if it had to stop first.
+  bool deliver(StreamRecords records);
+  void advance(std::string next, bool delivered);
+  bool may_continue() const { return !stopped_ && lock_.held(); }
+  /// Sleeps twice as long for each of `repeats`, up to `most`.
+  void pause(unsigned repeats, std::chrono::milliseconds most) const;
+
+  const DeliveryRoute& route_;
+  const sdk::Lock& lock_;
+  Position position_;
+  std::string iterator_;  // empty: a new one is needed
+  net::HttpClient connection_;
+  std::atomic<bool> stopped_ = false;
+  std::mutex mutex_;  // guards state_
+  State state_;
+  std::thread thread_;  // last: it uses all of the above
+};
+
+}  // namespace ouro::cli

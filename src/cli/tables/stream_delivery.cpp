@@ -1,0 +1,188 @@
+#include "cli/tables/stream_delivery.hpp"
+
+#include "cli/process.hpp"
+#include "cli/report.hpp"
+#include "cli/tables/checkpoint.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace ouro::cli {
+namespace {
+
+constexpr std::chrono::milliseconds supervision_interval{100};
+constexpr std::chrono::milliseconds busy_save_interval{500};
+constexpr std::chrono::seconds idle_save_interval{60};
+constexpr std::chrono::seconds shard_listing_interval{5};
+
+struct StreamListing {
+  std::string status{};
+  std::vector<ListedShard> shards{};
+};
+
+sdk::Outcome<StreamListing> list_stream(const TableClient& tables, const std::string& stream) {
+  StreamListing listing;
+  for (nlohmann::json request{{"StreamArn", stream}};;) {
+    const TableClient::Response page = tables.read_stream("DescribeStream", request);
+    if (!page) return page.error();
+    const nlohmann::json& description = page->at("StreamDescription");
+    if (listing.status.empty()) listing.status = description.at("StreamStatus").get<std::string>();
+    for (const nlohmann::json& shard : description.at("Shards")) {
+      const nlohmann::json& range = shard.at("SequenceNumberRange");
+      listing.shards.push_back({shard.at("ShardId").get<std::string>(),
+                                shard.value("ParentShardId", ""),
+                                range.at("StartingSequenceNumber").get<std::string>(),
+                                range.contains("EndingSequenceNumber")});
+    }
+    if (!description.contains("LastEvaluatedShardId")) return listing;
+    request["ExclusiveStartShardId"] = description.at("LastEvaluatedShardId");
+  }
+}
+
+sdk::Outcome<TriggerCheckpoint> first_checkpoint(const Trigger& trigger) {
+  const sdk::Outcome<std::string> stream = latest_stream_of(trigger);
+  if (!stream) return stream.error();
+  const sdk::Outcome<StreamListing> listing = list_stream(trigger.route.tables, *stream);
+  if (!listing) return listing.error();
+  if (listing->status == "ENABLING")
+    return sdk::Failure{.code = "stream_enabling", .message = "the stream is still being enabled"};
+  TriggerCheckpoint checkpoint{*stream};
+  for (const ListedShard& listed : listing->shards) {
+    TriggerCheckpoint::Shard& shard = checkpoint.shards[listed.id];
+    shard.parent = listed.parent;
+    shard.finished = listed.closed && !trigger.from_oldest;
+    if (listed.closed || trigger.from_oldest) continue;
+    const TableClient::Response latest = trigger.route.tables.read_stream(
+        "GetShardIterator",
+        {{"StreamArn", *stream}, {"ShardId", listed.id}, {"ShardIteratorType", "LATEST"}});
+    if (!latest) return latest.error();
+    shard.next = latest->at(iterator_position_member).get<std::string>();
+  }
+  return checkpoint;
+}
+
+class StreamDelivery {
+ public:
+  StreamDelivery(const Trigger& trigger, const sdk::Lock& lock) : trigger_(trigger), lock_(lock) {}
+
+  sdk::Outcome<void> run(const std::atomic<bool>& stopping) {
+    if (const sdk::Outcome<void> loaded = load(); !loaded) return loaded.error();
+    say("delivering " + checkpoint_.stream);
+    for (;; pause_for(supervision_interval)) {
+      collect_progress();
+      if (stopping || failure_ || !lock_.held()) {
+        if (deliveries_.empty()) break;
+        for (auto& [id, delivery] : deliveries_) delivery.stop();
+      } else {
+        start_readable_shards();
+        if (Clock::now() >= next_listing_) note("list the shards", follow_shards());
+      }
+      if (Clock::now() >= next_save_ && lock_.held()) note("save the checkpoint", save());
+    }
+    if (lock_.held()) note("save the checkpoint", save());
+    if (failure_) return *failure_;
+    return {};
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  sdk::Outcome<void> load() {
+    const sdk::Outcome<sdk::Entry> entry = lock_.fenced().get(trigger_.key);
+    if (!entry) return entry.error();
+    if (entry->exists()) {
+      const Result<TriggerCheckpoint> stored =
+          TriggerCheckpoint::decode(entry->values.front().data);
+      if (!stored) return table_failure("bad_checkpoint", stored.error().message);
+      checkpoint_ = *stored;
+    } else {
+      const sdk::Outcome<TriggerCheckpoint> first = first_checkpoint(trigger_);
+      if (!first) return first.error();
+      checkpoint_ = *first;
+    }
+    return save();
+  }
+
+  sdk::Outcome<void> save() {
+    // The TTL of zero overrides one that the bucket may have.
+    const sdk::Outcome<sdk::Written> written =
+        lock_.fenced().put(trigger_.key, checkpoint_.encode(),
+                           {.content_type = "application/json", .ttl = std::chrono::seconds(0)});
+    next_save_ = Clock::now() + (written ? idle_save_interval : busy_save_interval);
+    if (!written) return written.error();
+    return {};
+  }
+
+  void collect_progress() {
+    for (auto at = deliveries_.begin(); at != deliveries_.end();) {
+      const ShardDelivery::State state = at->second.take_state();
+      TriggerCheckpoint::Shard& shard = checkpoint_.shards.at(at->first);
+      if (state.delivered || state.finished || (shard.next.empty() && !state.next.empty()))
+        next_save_ = std::min(next_save_, Clock::now() + busy_save_interval);
+      shard.next = state.next;
+      shard.finished = state.finished;
+      if (state.finished) next_listing_ = Clock::now();
+      if (!failure_) failure_ = state.failure;
+      at = state.running ? std::next(at) : deliveries_.erase(at);
+    }
+  }
+
+  void start_readable_shards() {
+    for (const std::string& id : checkpoint_.readable_shards())
+      deliveries_.try_emplace(
+          id, trigger_.route, lock_,
+          ShardDelivery::Position{checkpoint_.stream, id, checkpoint_.shards.at(id).next});
+  }
+
+  sdk::Outcome<void> follow_shards() {
+    const sdk::Outcome<StreamListing> listing =
+        list_stream(trigger_.route.tables, checkpoint_.stream);
+    next_listing_ = Clock::now() + shard_listing_interval;
+    if (!listing) return listing.error();
+    if (const Status added = checkpoint_.add_shards(listing->shards); !added)
+      return table_failure("TrimmedDataAccessException", added.error().message);
+    if (listing->status == "DISABLED" && checkpoint_.readable_shards().empty())
+      return table_failure("stream_ended",
+                           "the stream has ended, and no record is left to deliver");
+    return {};
+  }
+
+  /// A step that fails transiently is repeated when it is next due.
+  void note(std::string_view step, const sdk::Outcome<void>& outcome) {
+    if (outcome) return;
+    if (is_transient(outcome.error()) || failure_)
+      say(fmt::format("warning: cannot {}: {}", step, outcome.error().message));
+    else
+      failure_ = outcome.error();
+  }
+
+  const Trigger& trigger_;
+  const sdk::Lock& lock_;
+  TriggerCheckpoint checkpoint_;
+  std::map<std::string, ShardDelivery> deliveries_;  // at most one for each shard of the bucket
+  std::optional<sdk::Failure> failure_;
+  Clock::time_point next_listing_{};
+  Clock::time_point next_save_{};
+};
+
+}  // namespace
+
+sdk::Outcome<std::string> latest_stream_of(const Trigger& trigger) {
+  const TableClient::Response table = trigger.route.tables.describe(trigger.table);
+  if (!table) return table.error();
+  if (table->contains("LatestStreamArn")) return table->at("LatestStreamArn").get<std::string>();
+  return table_failure(
+      "ResourceNotFoundException",
+      fmt::format(R"(table "{}" has no stream; enable one with UpdateTable)", trigger.table));
+}
+
+sdk::Outcome<void> deliver_stream(const Trigger& trigger, const sdk::Lock& lock,
+                                  const std::atomic<bool>& stopping) {
+  return StreamDelivery(trigger, lock).run(stopping);
+}
+
+}  // namespace ouro::cli

@@ -1,0 +1,26 @@
+// The work of a trigger while it holds its lock: follows the shards, and saves the checkpoint.
+#pragma once
+
+#include "cli/tables/shard_delivery.hpp"
+
+#include <atomic>
+#include <string>
+
+namespace ouro::cli {
+
+struct Trigger {
+  DeliveryRoute route;
+  std::string table;
+  std::string key;           ///< Of the checkpoint, and the name of the lock.
+  bool from_oldest = false;  ///< Where it begins without a checkpoint.
+};
+
+/// The ARN of the table's newest stream.
+sdk::Outcome<std::string> latest_stream_of(const Trigger& trigger);
+
+/// Delivers until `stopping` is set or the lock is lost. The stream's end is the failure
+/// stream_ended. On return, no batch is in flight.
+sdk::Outcome<void> deliver_stream(const Trigger& trigger, const sdk::Lock& lock,
+                                  const std::atomic<bool>& stopping);
+
+}  // namespace ouro::cli

@@ -1,0 +1,175 @@
+// `ouro import --table`: puts the items of an export into an existing table.
+#include "cli/exit_code.hpp"
+#include "cli/interchange/record.hpp"
+#include "cli/plural.hpp"
+#include "cli/progress.hpp"
+#include "cli/report.hpp"
+#include "cli/tables/export_folder.hpp"
+#include "cli/tables/table_client.hpp"
+#include "cli/tables/table_transfer.hpp"
+#include "cli/terminal_text.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <future>
+#include <set>
+#include <utility>
+
+namespace ouro::cli {
+namespace {
+
+constexpr std::size_t table_batch_items = 25;  // the limit of BatchWriteItem
+constexpr std::size_t table_batch_bytes = 512 << 10;
+constexpr std::size_t concurrent_table_batches = 16;
+constexpr std::uint64_t rejected_items_shown_max = 20;
+
+/// Writes items in rounds of concurrent batches. A round has each key once, so the last line wins.
+class TableImporter {
+ public:
+  TableImporter(const TableClient& tables, const TableImportOptions& options,
+                ItemValidator validator, std::uint64_t total)
+      : tables_(tables),
+        options_(options),
+        validator_(std::move(validator)),
+        progress_(options.dry_run ? "checking items" : "importing items", total) {}
+
+  /// False after reporting a failure that ends the import.
+  bool import_file(const ExportDataFile& file) {
+    path_ = file.path;
+    Result<TextInput> input = open_export_text(path_);
+    if (!input) return fail(input.error());
+    if (input->ahead(4).starts_with("$ion"))
+      return fail_in_file(line_error(1, "this is Amazon Ion; export the table as DYNAMODB_JSON"));
+    std::uint64_t count = 0;
+    for (; peek_json(*input) || input->error(); ++count) {
+      const Result<InputObject> line = read_json_object(*input);
+      const Result<std::string> item = line ? exported_item(*line) : line.error();
+      if (!item) return flush() && fail_in_file(item.error());
+      if (!add(*item, line->line)) return false;
+    }
+    if (!flush()) return false;
+    if (count == file.items.value_or(count)) return true;
+    return fail_in_file({ErrorCode::corruption,
+                         fmt::format("it has {}, but the manifest lists {}; download it again",
+                                     with_noun(count, "item"), *file.items)});
+  }
+
+  std::string summary() const {
+    return fmt::format("{} {}{}", options_.dry_run ? "would import" : "imported",
+                       with_noun(stored_, "item"),
+                       rejected_ > 0 ? fmt::format("; {} rejected", rejected_) : "");
+  }
+
+  int exit_code() const { return exit_code_; }
+
+ private:
+  struct Batch {
+    std::uint64_t first_line = 0;
+    std::vector<std::string> requests{};
+    std::size_t bytes = 0;
+
+    bool is_full() const {
+      return requests.size() == table_batch_items || bytes >= table_batch_bytes;
+    }
+  };
+
+  bool add(const std::string& item, std::uint64_t line) {
+    Result<std::string> key = validator_.key_of(item);
+    if (!key) {
+      if (++rejected_ <= rejected_items_shown_max)
+        fail_in_file(line_error(line, key.error().message));
+      if (rejected_ == rejected_items_shown_max) say("further rejections are only counted");
+      return true;
+    }
+    const bool round_is_full = round_.size() == concurrent_table_batches && round_.back().is_full();
+    if ((round_is_full || keys_.contains(*key)) && !flush()) return false;
+    keys_.insert(*std::move(key));
+    if (round_.empty() || round_.back().is_full()) round_.push_back({line});
+    round_.back().requests.push_back(R"({"PutRequest":{"Item":)" + item + "}}");
+    round_.back().bytes += item.size();
+    return true;
+  }
+
+  sdk::Outcome<void> write(const Batch& batch) const {
+    if (options_.dry_run) return {};
+    return tables_.write_batch(fmt::format("{{{}:[{}]}}", nlohmann::json(options_.table).dump(),
+                                           fmt::join(batch.requests, ",")));
+  }
+
+  bool flush() {
+    const std::vector<Batch> round = std::exchange(round_, {});
+    keys_.clear();
+    std::vector<std::future<sdk::Outcome<void>>> writes;
+    writes.reserve(round.size());
+    for (const Batch& batch : round)
+      writes.push_back(std::async(std::launch::async, [this, &batch] { return write(batch); }));
+    bool complete = true;
+    for (std::size_t i = 0; i < round.size(); ++i) {
+      const sdk::Outcome<void> written = writes[i].get();
+      if (written) {
+        stored_ += round[i].requests.size();
+      } else if (std::exchange(complete, false)) {
+        exit_code_ = report_table_failure(written.error(), "an import is safe to repeat");
+        say(fmt::format("the import stopped at line {} of {}", round[i].first_line, path_));
+      }
+    }
+    progress_.set(stored_ + rejected_);
+    return complete;
+  }
+
+  bool fail(const Error& error) {
+    say_error(escaped(error.message), "");
+    exit_code_ = failed;
+    return false;
+  }
+
+  bool fail_in_file(const Error& error) { return fail(error_in_file(path_, error)); }
+
+  const TableClient& tables_;
+  const TableImportOptions& options_;
+  const ItemValidator validator_;
+  Progress progress_;
+  std::string path_;
+  std::vector<Batch> round_;
+  std::set<std::string> keys_;  // of round_
+  std::uint64_t stored_ = 0;
+  std::uint64_t rejected_ = 0;
+  int exit_code_ = done;
+};
+
+}  // namespace
+
+int import_table(const Reach& reach, const TableImportOptions& options) {
+  const Result<Connection> connection = connect(reach.nodes, reach.connection);
+  if (!connection) return tell_failure(connection.error(), false);
+  const Result<std::vector<ExportDataFile>> files = find_data_files(options.path);
+  if (!files) {
+    say_error(escaped(files.error().message), "");
+    return failed;
+  }
+  const TableClient tables(
+      *connection, options.bucket.empty() ? std::string(default_table_bucket) : options.bucket,
+      std::chrono::milliseconds(reach.timeout_ms));
+  const TableClient::Response table = tables.describe(options.table);
+  if (!table && table.error().code == "ResourceNotFoundException")
+    return report_table_failure(table.error(),
+                                "create the table first: an export holds only items");
+  if (!table) return report_table_failure(table.error());
+
+  std::uint64_t total = 0;
+  for (const ExportDataFile& file : *files) total += file.items.value_or(0);
+  std::string summary;
+  int code = done;
+  {  // the progress line is cleared at the end of this block
+    TableImporter importer(tables, options, ItemValidator(*table), total);
+    bool complete = true;
+    for (const ExportDataFile& file : *files) complete = complete && importer.import_file(file);
+    summary = importer.summary() + (complete ? "" : "; the rest of the export was not read");
+    code = importer.exit_code();
+  }
+  say(summary);
+  return code;
+}
+
+}  // namespace ouro::cli

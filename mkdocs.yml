@@ -102,6 +102,7 @@ nav:
           - reference/watches.md
           - reference/queries.md
           - reference/dynamodb.md
+          - reference/dynamodb-streams.md
       - Clients:
           - reference/clients.md
           - reference/python.md

@@ -109,7 +109,7 @@ FOLDERS = {
         "service": ("", "model", "leader"),
     },
     "net": in_order("os", "disk", "tls", "peer", "http"),
-    "src/api": in_order("usage", "http", "data", "admin", "strong", "keys", "dynamodb", "monitoring", "backup",
+    "src/api": in_order("usage", "http", "data", "admin", "strong", "keys", "monitoring", "dynamodb", "backup",
                         "access"),
     "src/cluster": in_order("state", "swim", "relay", "apply", "planning"),
 }

@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "base/hash.hpp"
+#include "base/text.hpp"
 #include "dynamodb/number.hpp"
 #include "dynamodb/stored.hpp"
 
@@ -160,6 +161,27 @@ Result<std::string> key_of_item(std::string_view table, const KeySchema& schema,
       key += sortable(*value);
   }
   return key;
+}
+
+std::optional<Item> decode_key(std::string_view table, const KeySchema& schema,
+                               std::string_view key) {
+  const std::size_t length_at = key.find(':') + 1, partition_at = key.find(':', length_at) + 1;
+  if (partition_at == 0) return std::nullopt;
+  const auto length =
+      parse_integer<std::size_t>(key.substr(length_at, partition_at - length_at - 1));
+  if (!length || *length >= key.size() - partition_at) return std::nullopt;
+  Item item;
+  const auto add = [&item](const KeyAttribute& attribute, std::string_view text) {
+    const Type type = type_of(attribute);
+    std::optional<std::string> bytes =
+        type == Type::number ? number_from_sortable(text) : std::string(text);
+    if (bytes) assign(item, attribute.name, Value(type, *std::move(bytes)));
+  };
+  add(schema.partition, key.substr(partition_at, *length));
+  if (schema.sort) add(*schema.sort, key.substr(partition_at + *length + 1));
+  const Result<std::string> encoded = encode_key(table, schema, item);
+  if (!encoded || *encoded != key) return std::nullopt;
+  return item;
 }
 
 void copy_key_attributes(const KeySchema& schema, const Item& item, Item& key) {

@@ -38,6 +38,9 @@ std::string partition_prefix(std::string_view table, const Value& partition);
 Result<std::string> encode_key(std::string_view table, const KeySchema& schema, const Item& key);
 /// The same for the parameter `Item`.
 Result<std::string> key_of_item(std::string_view table, const KeySchema& schema, const Item& item);
+/// The inverse of encode_key(). Nothing if `key` is not one of the table's.
+std::optional<Item> decode_key(std::string_view table, const KeySchema& schema,
+                               std::string_view key);
 /// Copies the schema's attributes that `item` has into `key`.
 void copy_key_attributes(const KeySchema& schema, const Item& item, Item& key);
 /// Rejects an empty or overlong value of the key attribute `attribute`.

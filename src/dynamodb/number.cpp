@@ -132,4 +132,23 @@ std::string sortable_number(std::string_view number) {
   return text;
 }
 
+std::optional<std::string> number_from_sortable(std::string_view text) {
+  constexpr std::size_t head_size = 3;  // the sign and the exponent
+  if (text == "2") return "0";
+  if (text.size() <= head_size) return std::nullopt;
+  const auto biased = parse_integer<std::uint8_t>(text.substr(1, 2), 16);
+  if (!biased) return std::nullopt;
+  const bool negative = text.front() == '1';
+  std::string digits(text.substr(head_size));
+  if (negative) {
+    digits.pop_back();
+    for (char& digit : digits) digit = static_cast<char>('9' - (digit - '0'));
+  }
+  const std::int64_t exponent = negative ? exponent_max - *biased : exponent_min + *biased;
+  Result<std::string> number =
+      canonical_number(fmt::format("{}0.{}e{}", negative ? "-" : "", digits, exponent));
+  if (!number || sortable_number(*number) != text) return std::nullopt;
+  return *std::move(number);
+}
+
 }  // namespace ouro::dynamodb

@@ -8,6 +8,7 @@
 
 #include <compare>
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -25,5 +26,8 @@ std::size_t size_of_number(std::string_view number);
 void append_plain_number(std::string& out, std::string_view number);
 /// ASCII that sorts as the numbers do.
 std::string sortable_number(std::string_view number);
+
+/// The inverse of sortable_number(). Nothing for any other text.
+std::optional<std::string> number_from_sortable(std::string_view text);
 
 }  // namespace ouro::dynamodb

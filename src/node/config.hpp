@@ -89,8 +89,9 @@ struct NodeConfig {
   std::vector<std::string> http_names;
   /// Outlives the node. Null: pages of other origins may not call it.
   const api::CorsPolicy* cors = nullptr;
-  bool no_fair_pacing = false;      ///< Heavy tenants are never slowed down.
-  bool query_plus_literal = false;  ///< "+" in a query is a plus sign, not a space.
+  bool no_fair_pacing = false;       ///< Heavy tenants are never slowed down.
+  bool query_plus_literal = false;   ///< "+" in a query is a plus sign, not a space.
+  bool record_aws_settings = false;  ///< In the buckets that CreateTable creates.
 
   /// Differs for each boot of the machine, within which the monotonic clock runs on. 0: unknown.
   std::uint64_t machine_boot = 0;

@@ -96,6 +96,7 @@ class LoopServices {
     SpanSink* spans = nullptr;
     Duration slow_request = {};
     bool query_plus_literal = false;
+    bool record_aws_settings = false;
     const api::CorsPolicy* cors = nullptr;
     const kv::ValueThrottle* value_throttle = nullptr;
     std::size_t unsent_bytes = api::Handler::unsent_max;

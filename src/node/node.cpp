@@ -350,6 +350,7 @@ class Node::Impl {
                                     config_.spans,
                                     config_.slow_request,
                                     config_.query_plus_literal,
+                                    config_.record_aws_settings,
                                     config_.cors,
                                     &value_throttle_,
                                     memory_.responses_per_loop,

@@ -82,6 +82,7 @@ struct Config {
   bool audit_key_names = false;
   bool no_fair_pacing = false;       ///< Heavy tenants are never slowed down.
   bool query_plus_literal = false;   ///< "+" in a query is a plus sign, not a space.
+  bool record_aws_settings = false;  ///< In the buckets that CreateTable creates.
   bool read_only = false;            ///< Clients may look, and change nothing.
   std::optional<std::size_t> loops;  ///< Event loops; default: one per core.
   std::string log_level = "info";

@@ -204,6 +204,10 @@ constexpr std::array table{
          .kind = Kind::truth,
          .help = "Write key names to the audit log, which is not encrypted, instead of hashes.",
          .live = true}),
+    plain<&Config::record_aws_settings>(
+        {.name = "record_aws_settings",
+         .kind = Kind::truth,
+         .help = "Set aws_settings=record on the buckets that CreateTable creates."}),
     plain<&Config::query_plus_literal>(
         {.name = "query_plus_literal",
          .kind = Kind::truth,

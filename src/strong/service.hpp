@@ -5,6 +5,7 @@
 #include "strong/index_requests.hpp"
 #include "strong/inventory.hpp"
 #include "strong/request.hpp"
+#include "strong/stream_requests.hpp"
 #include "strong/table_survey.hpp"
 
 #include <map>
@@ -95,6 +96,11 @@ class Service {
   /// Asks all shards about Target::tables, or about every table if that is empty. Shards that do
   /// not respond make the survey incomplete.
   virtual Task<TableSurvey> survey_tables(Target target) = 0;
+  /// Makes the call on each of `shards` concurrently, and fails if one does. The pages are in their
+  /// order.
+  virtual Task<Outcome<std::vector<StreamPage>>> read_stream(Target target,
+                                                             std::vector<unsigned> shards,
+                                                             StreamCall request) = 0;
   /// Restore locks do not apply to it.
   virtual Task<Outcome<Inventory>> inventory(Target target, unsigned shard, InventoryCall page) = 0;
 

@@ -14,6 +14,10 @@ namespace ouro::strong {
 class RefusingService : public Service {
  public:
   Task<TableSurvey> survey_tables(Target) override { co_return TableSurvey(); }
+  Task<Outcome<std::vector<StreamPage>>> read_stream(Target, std::vector<unsigned>,
+                                                     StreamCall) override {
+    return refuse<std::vector<StreamPage>>();
+  }
   Task<Outcome<Inventory>> inventory(Target, unsigned, InventoryCall) override {
     return refuse<Inventory>();
   }

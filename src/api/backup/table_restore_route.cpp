@@ -2,11 +2,13 @@
 //
 // Global indexes come last, because a table may have items that they skip and would refuse as new
 // writes. So does the TTL, because the restore compares the items with the backup's.
+// A new stream begins then too, so that its readers do not take the items for changes.
 #include "api/backup/backup_json.hpp"
 #include "api/backup/restore_conflicts.hpp"
 #include "api/dynamodb/context.hpp"
 #include "api/dynamodb/tables/table_catalog.hpp"
 #include "api/dynamodb/tables/table_lifecycle.hpp"
+#include "api/dynamodb/tables/table_protection.hpp"
 #include "api/dynamodb/tables/table_routes.hpp"
 #include "api/http/restore_id.hpp"
 #include "runtime/coroutine.hpp"
@@ -38,6 +40,7 @@ Task<ddb::Expected<SharedTable>> replace_with_empty(ddb::TableCatalog& catalog,
   }
   std::erase_if(saved.indexes, [](const cluster::TableIndex& index) { return !index.local; });
   saved.ttl.reset();
+  saved.stream.reset();
   saved.request = restore;
   co_return co_await catalog.create(std::move(saved));
 }
@@ -49,6 +52,7 @@ Task<ddb::Expected<SharedTable>> complete_definition(ddb::TableCatalog& catalog,
     for (const cluster::TableIndex& index : saved.indexes)
       if (table.index(index.name) == nullptr) table.indexes.push_back(index);
     if (!table.ttl) table.ttl = saved.ttl;
+    if (!table.stream) table.stream = saved.stream;
     return std::nullopt;
   };
   return catalog.change({saved.name, complete}, restore + 1);
@@ -75,6 +79,9 @@ Task<HttpResponse> put_restored_table(Call call) {
     co_return problem_response(*lost, call.asked);
 
   const TableDefinition saved = ddb::as_new_table(step->table);
+  if (auto error =
+          ddb::check_table_features(saved, call.services.administration.state()->feature_level))
+    co_return problem_response(table_restore_problem(*error), call.asked);
   auto changing = step->loaded ? complete_definition(catalog, saved, *restore)
                                : replace_with_empty(catalog, saved, *restore);
   const ddb::Expected<SharedTable> changed = co_await std::move(changing);

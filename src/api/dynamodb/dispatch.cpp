@@ -1,6 +1,7 @@
 // The route of the DynamoDB API: runs the operation that X-Amz-Target names.
 #include "api/dynamodb/context.hpp"
 #include "api/dynamodb/data_operations.hpp"
+#include "api/dynamodb/streams/stream_operations.hpp"
 #include "api/dynamodb/tables/table_operations.hpp"
 #include "api/http/aws_response.hpp"
 #include "api/http/routes.hpp"
@@ -42,8 +43,19 @@ constexpr NamedOperation named_operations[]{
     {"UpdateTimeToLive", update_time_to_live},
     {"DescribeTimeToLive", describe_time_to_live},
     {"DescribeContinuousBackups", describe_continuous_backups},
+    {"UpdateContinuousBackups", update_continuous_backups},
+    {"ListBackups", list_backups},
+    {"DescribeKinesisStreamingDestination", describe_kinesis_destination},
+    {"DescribeContributorInsights", describe_contributor_insights},
     {"DescribeLimits", describe_limits},
     {"DescribeEndpoints", describe_endpoints},
+};
+
+constexpr NamedOperation stream_operations[]{
+    {"GetRecords", get_records},
+    {"GetShardIterator", get_shard_iterator},
+    {"DescribeStream", describe_stream},
+    {"ListStreams", list_streams},
 };
 
 /// A feature of DynamoDB that is left out, and a word in the targets of its operations.
@@ -54,7 +66,7 @@ struct OmittedFeature {
 
 constexpr OmittedFeature omitted_features[]{
     {"Execute", "PartiQL; use the item operations, Query and Scan"},
-    {"Stream", "streams; watch the bucket through the native API"},
+    {"Kinesis", "Kinesis; use the table's stream"},
     {"GlobalTable", "global tables; place the bucket in several regions"},
     {"Replica", "global tables; place the bucket in several regions"},
     {"Backup", "AWS backups; use `ouro backup`"},
@@ -66,10 +78,14 @@ constexpr OmittedFeature omitted_features[]{
 
 Expected<const NamedOperation*> find_operation(std::string_view target) {
   constexpr std::string_view service = "DynamoDB_20120810.";
+  constexpr std::string_view streams = "DynamoDBStreams_20120810.";
   constexpr std::size_t shown_max = 100;
   if (target.starts_with(service))
     for (const NamedOperation& operation : named_operations)
       if (operation.name == target.substr(service.size())) return &operation;
+  if (target.starts_with(streams))
+    for (const NamedOperation& operation : stream_operations)
+      if (operation.name == target.substr(streams.size())) return &operation;
   std::string message = target.empty()
                             ? "The header X-Amz-Target must name an operation of the DynamoDB API"
                             : "Unsupported operation " + std::string(target.substr(0, shown_max));

@@ -93,6 +93,8 @@ struct Services {
   Lane* lane = nullptr;                 ///< For large bodies. Null: they are processed on the loop.
   std::shared_ptr<ReadBudget> read_budget{};  ///< Set by the handler.
   const kv::WriteGuard* former_keys = nullptr;
+  /// A bucket that CreateTable creates gets aws_settings=record.
+  bool record_aws_settings = false;
 
   /// Whether so many bytes of JSON would occupy the loop for too long, and there is a lane.
   bool needs_lane(std::size_t bytes) const {

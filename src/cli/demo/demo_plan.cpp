@@ -171,6 +171,7 @@ server::Config config_of(const cluster::Settings& settings, const cluster::Node&
   config.loops = 1;
   config.memory_mib = 128;
   config.memtable_mib = 16;
+  config.record_aws_settings = true;
   return config;
 }
 

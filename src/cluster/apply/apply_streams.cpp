@@ -29,7 +29,7 @@ void begin_stream(TableDefinition& table, const TableSet& tables, const StrongBu
   for (const SharedTable& ended : tables.ended_streams)
     if (ended->name == table.name) label = std::max(label, ended->stream->created_ms + 1);
   const unsigned depth = depth_for(shards.count()) - (shards.is_growing() ? 1 : 0);
-  table.stream = TableStream{table.stream->id, table.stream->view, label, depth};
+  table.stream = TableStream{table.stream->id, table.stream->view, label, depth, 0, shards.era};
   table.latest_stream_ms = label;
 }
 

@@ -23,7 +23,7 @@ void fields(auto& io, TableIndex& v) {
 void fields(auto& io, TimeToLive& v) { io(v.attribute, fixed_width(v.id)); }
 void fields(auto& io, TableStream& v) {
   io(fixed_width(v.id), at_most(v.view, StreamView::new_and_old_images), v.created_ms,
-     at_most(v.first_depth, depth_for(shards_max)), v.ended_ms);
+     at_most(v.first_depth, depth_for(shards_max)), v.ended_ms, at_most(v.era, era_max));
 }
 void fields(auto& io, TableProtection& v) {
   io(v.encrypted, v.kms_key, at_most(v.recovery_days, TableLimits::recovery_days));

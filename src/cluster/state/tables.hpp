@@ -101,6 +101,7 @@ struct TableStream {
   std::uint64_t created_ms = 0;
   unsigned first_depth = 0;    ///< No shard had a lower depth at its creation.
   std::uint64_t ended_ms = 0;  ///< Not 0 exactly in TableSet::ended_streams.
+  std::uint32_t era = 0;       ///< The bucket's, at its creation.
 
   [[nodiscard]] bool has_old_images() const {
     return view == StreamView::old_image || view == StreamView::new_and_old_images;

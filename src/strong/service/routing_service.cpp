@@ -214,6 +214,11 @@ class RoutingService final : public LoopService {
     return take_table_census(client_, std::move(target));
   }
 
+  Task<Outcome<std::vector<StreamPage>>> read_stream(Target target, std::vector<unsigned> shards,
+                                                     StreamCall request) override {
+    return read_stream_pages(client_, std::move(target), std::move(shards), request);
+  }
+
   Task<Outcome<Inventory>> inventory(Target target, unsigned shard, InventoryCall page) override {
     const Outcome<BucketRoute> route = client_.route(target.bucket);
     if (!route) return failed<Inventory>(route.error());

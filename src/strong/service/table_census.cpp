@@ -26,4 +26,28 @@ Task<TableSurvey> take_table_census(ShardClient& client, Target target) {
   co_return merge_surveys(reports);
 }
 
+Task<Outcome<std::vector<StreamPage>>> read_stream_pages(ShardClient& client, Target target,
+                                                         std::vector<unsigned> shards,
+                                                         StreamCall request) {
+  const Outcome<BucketRoute> route = client.route(target.bucket);
+  if (!route) co_return route.error();
+  const std::shared_ptr<const cluster::View> view = client.view();
+  const cluster::StrongBucket* const bucket = view->strong(target.bucket);
+  const SharedBytes encoded = route->encode(request);
+  std::vector<LeaderCall> calls;
+  for (const unsigned shard : shards) {
+    if (bucket == nullptr || shard >= bucket->count())
+      co_return Failure{FailureCode::no_leader, "this node does not know the shard yet"};
+    calls.push_back({route->address(shard), encoded, RetryState::Kind::read, target.deadline});
+  }
+  std::vector<ShardResponse> responses = co_await client.call_all(std::move(calls));
+  std::vector<StreamPage> pages;
+  for (ShardResponse& response : responses) {
+    Outcome<StreamPage> page = expect_response<StreamPage>(std::move(response));
+    if (!page) co_return page.error();
+    pages.push_back(*std::move(page));
+  }
+  co_return pages;
+}
+
 }  // namespace ouro::strong

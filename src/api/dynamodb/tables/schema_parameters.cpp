@@ -1,5 +1,7 @@
 #include "api/dynamodb/tables/schema_parameters.hpp"
 
+#include "api/dynamodb/streams/stream_names.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -37,17 +39,46 @@ std::optional<ApiError> check_index_projection(const IndexParameters& given) {
                            (includes ? "not specified" : "specified"));
 }
 
+void read_stream_specification(Parameter in, TableSettings& settings) {
+  in.allow({"StreamEnabled", "StreamViewType"});
+  settings.stream_enabled = in["StreamEnabled"].boolean();
+  if (!in["StreamViewType"] || settings.stream_enabled == false) return;
+  in["StreamEnabled"].required();
+  settings.stream_view = stream_view_named(
+      in["StreamViewType"].choice({"NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES", "KEYS_ONLY"}));
+}
+
+void read_sse_specification(Parameter in, TableSettings& settings) {
+  in.allow({"Enabled", "SSEType", "KMSMasterKeyId"});
+  settings.encrypted = in["Enabled"].boolean();
+  settings.encryption_type = in["SSEType"].choice({"AES256", "KMS"});
+  settings.kms_key = in["KMSMasterKeyId"].text(0, TableLimits::kms_key_bytes);
+}
+
+std::optional<ApiError> apply_stream_setting(const TableSettings& given,
+                                             cluster::TableDefinition& table) {
+  if (given.stream_enabled == false) table.stream.reset();
+  if (given.stream_enabled != true) return std::nullopt;
+  if (!given.stream_view)
+    return invalid_parameter("StreamViewType is required when StreamEnabled is true");
+  if (table.stream) return invalid("Table already has an enabled stream: TableName: " + table.name);
+  table.stream = cluster::TableStream{.view = *given.stream_view};
+  return std::nullopt;
+}
+
+std::optional<ApiError> apply_sse_setting(const TableSettings& given,
+                                          cluster::TableProtection& protection) {
+  if (given.encrypted != true && (given.encryption_type == "KMS" || !given.kms_key.empty()))
+    return invalid_parameter("SSEType and KMSMasterKeyId can only be specified if Enabled is true");
+  if (!given.encrypted) return std::nullopt;
+  if (*given.encrypted && given.encryption_type == "AES256")
+    return invalid_parameter("SSEType AES256 is not supported");
+  protection.encrypted = *given.encrypted;
+  protection.kms_key = given.kms_key;
+  return std::nullopt;
+}
+
 std::string read_unsupported_feature(Parameter in) {
-  const Parameter stream = in["StreamSpecification"];
-  stream.allow({"StreamEnabled", "StreamViewType"});
-  if (stream["StreamEnabled"].boolean().value_or(static_cast<bool>(stream["StreamViewType"])))
-    return "streams; watch the bucket through the native API";
-  const Parameter encryption = in["SSESpecification"];
-  encryption.allow({"Enabled", "SSEType", "KMSMasterKeyId"});
-  if (encryption["Enabled"].boolean().value_or(false) ||
-      !encryption["KMSMasterKeyId"].text().empty() ||
-      encryption["SSEType"].choice({"AES256", "KMS"}) == "KMS")
-    return "KMS keys; configure encryption at rest on the nodes";
   if (in["ReplicaUpdates"]) return "global tables; place the bucket in several regions";
   if (in["ResourcePolicy"]) return "resource policies; use roles and grants";
   return {};
@@ -76,7 +107,8 @@ std::optional<ApiError> TableSettings::apply(cluster::TableDefinition& table) co
   throughput.apply(table.throughput);
   if (!table_class.empty()) table.table_class = table_class;
   table.deletion_protection = deletion_protection.value_or(table.deletion_protection);
-  return std::nullopt;
+  if (auto error = apply_stream_setting(*this, table)) return error;
+  return apply_sse_setting(*this, table.protection);
 }
 
 AttributeDefinitions read_attribute_definitions(Parameter list) {
@@ -151,6 +183,8 @@ TableSettings read_table_settings(Parameter in, Parameter::Names others) {
   settings.throughput = read_throughput(in);
   settings.table_class = in["TableClass"].choice({"STANDARD", "STANDARD_INFREQUENT_ACCESS"});
   settings.deletion_protection = in["DeletionProtectionEnabled"].boolean();
+  read_stream_specification(in["StreamSpecification"], settings);
+  read_sse_specification(in["SSESpecification"], settings);
   settings.unsupported = read_unsupported_feature(in);
   return settings;
 }

@@ -49,6 +49,11 @@ struct TableSettings {
   ThroughputChange throughput{};
   std::string table_class{};
   std::optional<bool> deletion_protection{};
+  std::optional<bool> stream_enabled{};
+  std::optional<cluster::StreamView> stream_view{};
+  std::optional<bool> encrypted{};
+  std::string encryption_type{};
+  std::string kms_key{};
   std::string unsupported{};  ///< A requested feature that is left out.
 
   [[nodiscard]] std::optional<ApiError> apply(cluster::TableDefinition& table) const;

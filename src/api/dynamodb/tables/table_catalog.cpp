@@ -5,6 +5,7 @@
 #include "api/admin/strong_creation.hpp"
 #include "api/dynamodb/tables/table_lifecycle.hpp"
 #include "api/http/authorize.hpp"
+#include "base/feature.hpp"
 #include "cluster/planning/unseen_keys.hpp"
 #include "kv/flow/epochs.hpp"
 #include "runtime/coroutine.hpp"
@@ -72,6 +73,10 @@ Task<Expected<void>> TableCatalog::catch_up() {
   co_return Expected<void>();
 }
 
+Task<void> TableCatalog::try_catch_up() {
+  static_cast<void>(co_await call_.services.administration.catch_up(within(optional_step_time)));
+}
+
 Task<Expected<SharedTable>> TableCatalog::find(std::string name) {
   const Expected<void> current = co_await catch_up();
   if (!current) co_return current.error();
@@ -80,7 +85,7 @@ Task<Expected<SharedTable>> TableCatalog::find(std::string name) {
 
 Task<Expected<SharedTable>> TableCatalog::find_recent(std::string name) {
   if (!known(name)) co_return co_await find(std::move(name));
-  static_cast<void>(co_await call_.services.administration.catch_up(within(optional_step_time)));
+  co_await try_catch_up();
   co_return co_await advance(known(name));
 }
 
@@ -194,6 +199,14 @@ Task<Expected<SharedTable>> TableCatalog::commit(cluster::TableDefinition table)
   if (!applied) co_return table_change_error(applied.error());
   call_.caller.describe_change(applied->what);
   co_await with.administration.announce(applied->epoch, within(table_announcement_time));
+  if (table.phase != cluster::TablePhase::deleting &&
+      (table.stream || table.latest_stream_ms != 0)) {
+    // The log completes the definition of a stream.
+    const SharedTable stored = known(table.name);
+    if (stored && stored->id == table.id && stored->epoch >= applied->epoch) co_return stored;
+    co_return unknown_outcome("The change of table " + table.name +
+                              " is recorded, but this node cannot describe it");
+  }
   table.epoch = applied->epoch;
   co_return std::make_shared<const cluster::TableDefinition>(std::move(table));
 }
@@ -224,9 +237,11 @@ Task<Expected<void>> TableCatalog::ensure_bucket() {
       co_return invalid("Bucket " + name +
                         " exists without type=dynamodb. Use the endpoint /v1/dynamodb/BUCKET with "
                         "another bucket");
-    const Checked<cluster::BucketProperties> properties =
+    Checked<cluster::BucketProperties> properties =
         parse_properties(R"({"conflict":"strong","type":"dynamodb","shards":4})", *state, name);
     if (!properties) co_return invalid(properties.error().detail);
+    if (with.record_aws_settings && supports(state->feature_level, Feature::table_streams))
+      properties->aws_settings = cluster::AwsSettings::record;
     const Status created = co_await create_strong_bucket(call_, *properties);
     if (created) co_return current;
     if (created.error().code != ErrorCode::busy) co_return table_change_error(created.error());

@@ -21,6 +21,8 @@ class TableCatalog {
  public:
   TableCatalog(const Call& call, Instant deadline) : call_(call), deadline_(deadline) {}
 
+  /// The table as this node knows it, or null.
+  [[nodiscard]] cluster::SharedTable known(const std::string& name) const;
   /// The table in any phase; null if there is none. Fails with a 503 if the metadata has no leader.
   Task<Expected<cluster::SharedTable>> find(std::string name);
   /// The same, but a table that this node knows needs no leader, since its shards need none either.
@@ -29,6 +31,8 @@ class TableCatalog {
   Task<std::vector<cluster::SharedTable>> list();
   /// Learns all changes that were committed before the call. Fails with a 503.
   Task<Expected<void>> catch_up();
+  /// The same if the metadata's leader responds within a second.
+  Task<void> try_catch_up();
   /// Asks the shards about one table, or about all if `id` is 0.
   Task<strong::TableSurvey> survey(std::uint64_t id);
 
@@ -44,7 +48,6 @@ class TableCatalog {
 
  private:
   [[nodiscard]] Instant within(Duration time) const;
-  [[nodiscard]] cluster::SharedTable known(const std::string& name) const;
   Task<cluster::SharedTable> advance(cluster::SharedTable table);
   Task<cluster::SharedTable> advance(cluster::SharedTable table, const strong::TableSurvey& shards);
   Task<Expected<void>> ensure_bucket();

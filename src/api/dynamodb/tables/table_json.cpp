@@ -1,10 +1,14 @@
 #include "api/dynamodb/tables/table_json.hpp"
 
+#include "api/dynamodb/streams/stream_names.hpp"
+#include "api/dynamodb/tables/key_schema_json.hpp"
 #include "api/dynamodb/tables/schema_parameters.hpp"
 #include "api/dynamodb/tables/table_requests.hpp"
 #include "api/http/json_parts.hpp"
 #include "base/hash.hpp"
+#include "cluster/state/follower.hpp"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -12,13 +16,6 @@ namespace ouro::api::ddb {
 namespace {
 
 std::string key_type_name(cluster::KeyType type) { return {static_cast<char>(type)}; }
-
-Json key_schema_json(const cluster::KeySchema& key) {
-  Json elements = Json::array();
-  elements.push_back(Json{{"AttributeName", key.partition.name}, {"KeyType", "HASH"}});
-  if (key.sort) elements.push_back(Json{{"AttributeName", key.sort->name}, {"KeyType", "RANGE"}});
-  return elements;
-}
 
 void put_throughput(Json& owner, const cluster::Throughput& throughput) {
   owner["ProvisionedThroughput"] = {{"NumberOfDecreasesToday", 0},
@@ -50,6 +47,23 @@ Json index_description(const cluster::TableIndex& index, const std::string& arn,
   if (phase == cluster::TablePhase::active && !index.ready) described["Backfilling"] = true;
   put_throughput(described, index.throughput);
   return described;
+}
+
+void put_stream_and_encryption(Json& described, std::string_view bucket,
+                               const cluster::TableDefinition& table) {
+  if (table.stream_pending && table.phase == cluster::TablePhase::active)
+    described["TableStatus"] = "UPDATING";
+  if (table.stream)
+    described["StreamSpecification"] = {{"StreamEnabled", true},
+                                        {"StreamViewType", stream_view_name(table.stream->view)}};
+  if (table.latest_stream_ms != 0) {
+    described["LatestStreamArn"] = stream_arn(bucket, table.name, table.latest_stream_ms);
+    described["LatestStreamLabel"] = stream_label(table.latest_stream_ms);
+  }
+  if (table.protection.encrypted)
+    described["SSEDescription"] = {{"Status", "ENABLED"}, {"SSEType", "KMS"}};
+  if (!table.protection.kms_key.empty())
+    described["SSEDescription"]["KMSMasterKeyArn"] = table.protection.kms_key;
 }
 
 /// In the form of a UUID.
@@ -97,6 +111,7 @@ std::string table_description_json(std::string_view member, std::string_view buc
   described["BillingModeSummary"]["BillingMode"] =
       table.pay_per_request ? "PAY_PER_REQUEST" : "PROVISIONED";
   put_throughput(described, table.throughput);
+  put_stream_and_encryption(described, bucket, table);
   if (!table.table_class.empty()) described["TableClassSummary"]["TableClass"] = table.table_class;
   for (const cluster::TableIndex& index : table.indexes)
     described[index.local ? "LocalSecondaryIndexes" : "GlobalSecondaryIndexes"].push_back(
@@ -125,6 +140,35 @@ std::string ttl_description_json(const cluster::TableDefinition& table) {
 std::string ttl_specification_json(std::string_view attribute, bool enabled) {
   return dump_json(
       Json{{"TimeToLiveSpecification", {{"Enabled", enabled}, {"AttributeName", attribute}}}});
+}
+
+std::string continuous_backups_json(const cluster::TableDefinition& table,
+                                    const cluster::FollowedBucket* followed) {
+  const bool enabled = table.protection.recovery_days != 0;
+  const char* const status = enabled ? "ENABLED" : "DISABLED";
+  Json recovery{{"PointInTimeRecoveryStatus", status}};
+  if (enabled) recovery["RecoveryPeriodInDays"] = table.protection.recovery_days;
+  if (enabled && followed != nullptr && followed->earliest_us != 0 &&
+      followed->latest_us >= table.created_us) {
+    recovery["EarliestRestorableDateTime"] =
+        static_cast<double>(std::max(followed->earliest_us, table.created_us)) / 1e6;
+    recovery["LatestRestorableDateTime"] = static_cast<double>(followed->latest_us) / 1e6;
+  }
+  return dump_json(Json{{"ContinuousBackupsDescription",
+                         {{"ContinuousBackupsStatus", status},
+                          {"PointInTimeRecoveryDescription", std::move(recovery)}}}});
+}
+
+std::string kinesis_destinations_json(const cluster::TableDefinition& table) {
+  return dump_json(
+      Json{{"TableName", table.name}, {"KinesisDataStreamDestinations", Json::array()}});
+}
+
+std::string contributor_insights_json(const cluster::TableDefinition& table,
+                                      std::string_view index) {
+  Json described{{"TableName", table.name}, {"ContributorInsightsStatus", "DISABLED"}};
+  if (!index.empty()) described["IndexName"] = index;
+  return dump_json(described);
 }
 
 std::string endpoints_json(std::string_view address) {

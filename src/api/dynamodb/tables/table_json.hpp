@@ -8,6 +8,10 @@
 #include <string_view>
 #include <vector>
 
+namespace ouro::cluster {
+struct FollowedBucket;
+}
+
 namespace ouro::api::ddb {
 
 /// DynamoDB's TableDescription, as the only member `member` of an object.
@@ -18,6 +22,13 @@ namespace ouro::api::ddb {
 [[nodiscard]] std::string table_tags_json(const cluster::TableDefinition& table);
 [[nodiscard]] std::string ttl_description_json(const cluster::TableDefinition& table);
 [[nodiscard]] std::string ttl_specification_json(std::string_view attribute, bool enabled);
+/// `followed` is null unless a backup follower has reported the bucket.
+[[nodiscard]] std::string continuous_backups_json(const cluster::TableDefinition& table,
+                                                  const cluster::FollowedBucket* followed);
+[[nodiscard]] std::string kinesis_destinations_json(const cluster::TableDefinition& table);
+/// `index` may be empty.
+[[nodiscard]] std::string contributor_insights_json(const cluster::TableDefinition& table,
+                                                    std::string_view index);
 [[nodiscard]] std::string endpoints_json(std::string_view address);
 
 /// The body of GET /v1/tables/{bucket}.

@@ -11,6 +11,7 @@ void assign_ids(cluster::TableDefinition& table, Random& random) {
   assign(table.id);
   for (cluster::TableIndex& index : table.indexes) assign(index.id);
   if (table.ttl) assign(table.ttl->id);
+  if (table.stream) assign(table.stream->id);
 }
 
 cluster::TableDefinition as_new_table(cluster::TableDefinition table) {
@@ -21,11 +22,14 @@ cluster::TableDefinition as_new_table(cluster::TableDefinition table) {
     index.ready = false;
   }
   if (table.ttl) table.ttl->id = 0;
+  if (table.stream) table.stream = cluster::TableStream{.view = table.stream->view};
+  table.latest_stream_ms = 0;
+  table.stream_pending = false;
   return table;
 }
 
 bool is_settled(const cluster::TableDefinition& table) {
-  return table.phase == cluster::TablePhase::active &&
+  return table.phase == cluster::TablePhase::active && !table.stream_pending &&
          std::ranges::all_of(table.indexes, &cluster::TableIndex::ready);
 }
 
@@ -43,6 +47,7 @@ std::optional<cluster::TableDefinition> with_progress(cluster::TableDefinition t
       !(survey.of(table.id).ready && std::ranges::all_of(table.indexes, is_ready)))
     return table;
   table.phase = cluster::TablePhase::active;
+  if (survey.epoch >= table.epoch) table.stream_pending = false;
   for (cluster::TableIndex& index : table.indexes) index.ready = is_ready(index);
   return table;
 }

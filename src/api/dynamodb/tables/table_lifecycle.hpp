@@ -15,7 +15,7 @@ void assign_ids(cluster::TableDefinition& table, Random& random);
 /// The definition of a new, empty table that is otherwise like `table`. Its ids are 0.
 [[nodiscard]] cluster::TableDefinition as_new_table(cluster::TableDefinition table);
 
-/// Whether the table is active and all its indexes are ready.
+/// Whether the table is active, and its indexes and its stream are ready.
 [[nodiscard]] bool is_settled(const cluster::TableDefinition& table);
 
 /// The definition with the progress that `survey` proves. Nothing if its deletion is complete.

@@ -2,8 +2,13 @@
 
 #include "api/dynamodb/tables/table_catalog.hpp"
 #include "api/dynamodb/tables/table_json.hpp"
+#include "api/dynamodb/tables/table_protection.hpp"
 #include "api/dynamodb/tables/table_requests.hpp"
+#include "api/monitoring/documents/node_documents.hpp"
 #include "base/hash.hpp"
+#include "cluster/planning/unseen_keys.hpp"
+#include "cluster/state/follower.hpp"
+#include "cluster/state/rules.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <utility>
@@ -55,6 +60,52 @@ Task<Expected<SharedTable>> edit_definition(const Context& context, Verbs verbs,
   co_return co_await catalog.change(*std::move(edit), table_request_id(context));
 }
 
+/// Asks the members only if the request turns encryption on.
+Task<Expected<ProtectionOffer>> protection_offer(const Context& context, TableCatalog& catalog) {
+  constexpr Duration members_time = std::chrono::seconds(3);
+  const Services& with = context.services();
+  const Expected<void> current = co_await catalog.catch_up();
+  if (!current) co_return current.error();
+  ProtectionOffer offer{with.administration.state(), context.bucket()};
+  offer.records =
+      cluster::is_configured(*offer.state, offer.bucket)
+          ? cluster::bucket(*offer.state, offer.bucket).aws_settings == cluster::AwsSettings::record
+          : with.record_aws_settings;
+  if (offer.records || context.body["SSESpecification"]["Enabled"].boolean() != true)
+    co_return offer;
+  if (with.documents == nullptr) co_return unavailable("This node cannot ask the other members");
+  auto asking = with.documents->of_all({"vitals"}, {}, members_time);
+  const std::vector<NodeDocument> vitals = co_await std::move(asking);
+  offer.gaps = encryption_gaps(*offer.state, vitals);
+  co_return offer;
+}
+
+/// For an edit that may add a stream or a setting that the cluster must meet.
+Task<Expected<SharedTable>> edit_settings(const Context& context, Expected<TableEdit> edit) {
+  if (!edit) co_return edit.error();
+  if (auto error = admit_table_change(context, Verb::bucket_admin, edit->table))
+    co_return *std::move(error);
+  TableCatalog catalog(context.call, context.deadline());
+  const Expected<ProtectionOffer> offer = co_await protection_offer(context, catalog);
+  if (!offer) co_return offer.error();
+  const auto apply = [&edit, &offer](cluster::TableDefinition& table) {
+    const cluster::TableProtection before = table.protection;
+    if (auto error = edit->apply(table)) return error;
+    return offer->admit(before, table);
+  };
+  TableEdit checked{edit->table, apply};
+  co_return co_await catalog.change(std::move(checked), table_request_id(context));
+}
+
+Expected<std::string> describe_backups_of(const Context& context,
+                                          const Expected<SharedTable>& table) {
+  if (!table && table.error().type == not_found().type)
+    return ApiError("TableNotFoundException", table.error().problem.detail);
+  if (!table) return table.error();
+  const auto state = context.services().administration.state();
+  return continuous_backups_json(**table, cluster::followed_bucket(*state, context.bucket()));
+}
+
 /// Waiters of SDKs poll every 20 seconds, so it pays to let a quick change finish first.
 Task<Expected<std::string>> describe_changed_table(const Context& context,
                                                    Expected<SharedTable> changed) {
@@ -82,6 +133,14 @@ Task<Expected<std::string>> create_table(Context& context) {
   table->created_us = context.services().clock.wall();
   table->request = table_request_id(context);
   TableCatalog catalog(context.call, context.deadline());
+  if (table->has_stream_or_protection()) {
+    const Expected<ProtectionOffer> offer = co_await protection_offer(context, catalog);
+    if (!offer) co_return offer.error();
+    // The retry of a request that has succeeded must not be rejected.
+    const SharedTable present = catalog.known(table->name);
+    if (!present || present->request != table->request)
+      if (auto error = offer->admit({}, *table)) co_return *std::move(error);
+  }
   auto created = co_await catalog.create(*std::move(table));
   co_return co_await describe_changed_table(context, std::move(created));
 }
@@ -95,8 +154,7 @@ Task<Expected<std::string>> describe_table(Context& context) {
 }
 
 Task<Expected<std::string>> update_table(Context& context) {
-  auto changed =
-      co_await edit_definition(context, Verb::bucket_admin, parse_update_table(context.body));
+  auto changed = co_await edit_settings(context, parse_update_table(context.body));
   co_return co_await describe_changed_table(context, std::move(changed));
 }
 
@@ -159,14 +217,44 @@ Task<Expected<std::string>> describe_time_to_live(Context& context) {
   co_return ttl_description_json(**table);
 }
 
+Task<Expected<std::string>> update_continuous_backups(Context& context) {
+  const auto changed = co_await edit_settings(context, parse_update_backups(context.body));
+  co_return describe_backups_of(context, changed);
+}
+
 Task<Expected<std::string>> describe_continuous_backups(Context& context) {
   const auto table = co_await read_definition(context);
-  if (!table && table.error().type == not_found().type)
-    co_return ApiError("TableNotFoundException", table.error().problem.detail);
+  co_return describe_backups_of(context, table);
+}
+
+// Tools call the next three while they read a table. Nothing can create what they describe.
+
+Task<Expected<std::string>> list_backups(Context& context) {
+  constexpr std::int64_t page_max = 100;
+  const Parameter in = context.body;
+  in.allow({"TableName", "Limit", "TimeRangeLowerBound", "TimeRangeUpperBound",
+            "ExclusiveStartBackupArn", "BackupType"});
+  in["TableName"].table_name();
+  in["Limit"].integer(1, page_max);
+  in["BackupType"].choice({"USER", "SYSTEM", "AWS_BACKUP", "ALL"});
+  if (auto error = in.error()) co_return *std::move(error);
+  co_return std::string(R"({"BackupSummaries":[]})");
+}
+
+Task<Expected<std::string>> describe_kinesis_destination(Context& context) {
+  const auto table = co_await read_definition(context);
   if (!table) co_return table.error();
-  co_return std::string(
-      R"({"ContinuousBackupsDescription":{"ContinuousBackupsStatus":"DISABLED",)"
-      R"("PointInTimeRecoveryDescription":{"PointInTimeRecoveryStatus":"DISABLED"}}})");
+  co_return kinesis_destinations_json(**table);
+}
+
+Task<Expected<std::string>> describe_contributor_insights(Context& context) {
+  context.body.allow({"TableName", "IndexName"});
+  const std::string index = context.body["IndexName"].resource_name();
+  const auto table = co_await read_definition(context, named_table(context.body));
+  if (!table) co_return table.error();
+  if (!index.empty() && (*table)->index(index) == nullptr)
+    co_return not_found("Requested resource not found: Index: " + index + " not found");
+  co_return contributor_insights_json(**table, index);
 }
 
 // Capacity limits nothing, so these are the default quotas of an AWS account.

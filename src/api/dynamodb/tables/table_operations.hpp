@@ -18,6 +18,10 @@ Task<Expected<std::string>> list_tags_of_resource(Context& context);
 Task<Expected<std::string>> update_time_to_live(Context& context);
 Task<Expected<std::string>> describe_time_to_live(Context& context);
 Task<Expected<std::string>> describe_continuous_backups(Context& context);
+Task<Expected<std::string>> update_continuous_backups(Context& context);
+Task<Expected<std::string>> list_backups(Context& context);
+Task<Expected<std::string>> describe_kinesis_destination(Context& context);
+Task<Expected<std::string>> describe_contributor_insights(Context& context);
 Task<Expected<std::string>> describe_limits(Context& context);
 Task<Expected<std::string>> describe_endpoints(Context& context);
 

@@ -143,7 +143,8 @@ Expected<TableEdit> parse_update_table(Parameter in) {
   if (in.size() == (in["AttributeDefinitions"] ? 2 : 1))
     return invalid(
         "At least one of ProvisionedThroughput, BillingMode, GlobalSecondaryIndexUpdates, "
-        "TableClass or DeletionProtectionEnabled is required");
+        "StreamSpecification, SSESpecification, TableClass or DeletionProtectionEnabled is "
+        "required");
   return TableEdit{*name,
                    [update](TableDefinition& table) { return apply_table_update(table, update); }};
 }
@@ -181,6 +182,23 @@ Expected<TableEdit> parse_update_ttl(Parameter in) {
       return invalid(enabled ? "TimeToLive is already enabled" : "TimeToLive is already disabled");
     table.ttl.reset();
     if (enabled) table.ttl = cluster::TimeToLive{attribute};
+    return std::nullopt;
+  };
+  return TableEdit{*name, apply};
+}
+
+Expected<TableEdit> parse_update_backups(Parameter in) {
+  constexpr std::int64_t days_max = cluster::TableLimits::recovery_days;
+  in.allow({"TableName", "PointInTimeRecoverySpecification"});
+  const Parameter wanted = in["PointInTimeRecoverySpecification"].required();
+  wanted.allow({"PointInTimeRecoveryEnabled", "RecoveryPeriodInDays"});
+  const bool enabled = wanted["PointInTimeRecoveryEnabled"].required().boolean().value_or(false);
+  const auto days =
+      static_cast<unsigned>(wanted["RecoveryPeriodInDays"].integer(1, days_max).value_or(days_max));
+  const Expected<std::string> name = named_table(in);
+  if (!name) return name.error();
+  const auto apply = [enabled, days](TableDefinition& table) {
+    table.protection.recovery_days = enabled ? days : 0;
     return std::nullopt;
   };
   return TableEdit{*name, apply};

@@ -24,6 +24,7 @@ struct TableEdit {
 [[nodiscard]] Expected<TableEdit> parse_update_table(Parameter in);
 [[nodiscard]] Expected<TableEdit> parse_delete_table(Parameter in);
 [[nodiscard]] Expected<TableEdit> parse_update_ttl(Parameter in);
+[[nodiscard]] Expected<TableEdit> parse_update_backups(Parameter in);
 [[nodiscard]] Expected<TableEdit> parse_tag_resource(Parameter in);
 [[nodiscard]] Expected<TableEdit> parse_untag_resource(Parameter in);
 

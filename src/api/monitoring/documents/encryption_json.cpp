@@ -2,10 +2,16 @@
 
 #include "api/http/json_parts.hpp"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
 namespace ouro::api {
+
+bool is_fully_encrypted(const EncryptionStatus& status) {
+  const auto is_plain = [](const KeyUsage& key) { return key.id == "plain" && key.bytes > 0; };
+  return !status.active_key.empty() && std::ranges::none_of(status.keys, is_plain);
+}
 
 std::string encryption_json(const EncryptionStatus& status) {
   constexpr std::array states{"idle", "running", "done", "failed"};

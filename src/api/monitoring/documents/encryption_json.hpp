@@ -27,6 +27,9 @@ struct EncryptionStatus {
   std::string rewrite_error;
 };
 
+/// Whether new files are encrypted, and the latest scan has found no data in plain ones.
+bool is_fully_encrypted(const EncryptionStatus& status);
+
 std::string encryption_json(const EncryptionStatus& status);
 
 }  // namespace ouro::api

@@ -77,6 +77,7 @@ class Rules {
     topology();
     arbiter();
     found_.insert(found_.end(), now_.autopilot.begin(), now_.autopilot.end());
+    found_.insert(found_.end(), now_.tables.begin(), now_.tables.end());
     for (const cluster::Exposure& exposure : now_.exposures)
       found_.push_back(redundancy_advice(exposure));
     std::ranges::stable_sort(found_, std::ranges::greater{}, &Advice::severity);

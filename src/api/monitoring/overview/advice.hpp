@@ -133,6 +133,7 @@ struct Situation {
   std::size_t arcs_with_holder_down = 0;
   bool too_many_fallback_nodes = false;  ///< See cluster::would_gain_from_fewer_fallbacks().
   std::vector<Advice> autopilot{};       ///< See autopilot_advice().
+  std::vector<Advice> tables{};          ///< See table_advice().
 };
 
 /// The most urgent first.

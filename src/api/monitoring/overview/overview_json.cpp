@@ -9,6 +9,7 @@
 #include "api/monitoring/overview/region_overview.hpp"
 #include "api/monitoring/overview/restore_list.hpp"
 #include "api/monitoring/overview/shard_overview.hpp"
+#include "api/monitoring/overview/table_advice.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/planning/autopilot_checks.hpp"
@@ -124,6 +125,7 @@ class Overview {
     now_.joins_only = state.autopilot.enabled && !cluster::staging_objection(state);
     now_.exposures = cluster::exposures(state);
     now_.autopilot = autopilot_advice(state);
+    now_.tables = table_advice(state, parts_.vitals);
     look_at_holders();
 
     const std::vector<Advice> advice = advise(now_);

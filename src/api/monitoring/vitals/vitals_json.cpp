@@ -176,6 +176,7 @@ std::string vitals_json(const Vitals& vitals, const std::string& trust) {
                 {"loop_lag_us", short_number(vitals.loop_lag_us)},
                 {"row", std::move(row)}};
   add_region_vitals(document, vitals);
+  if (is_fully_encrypted(vitals.storage.encryption)) document["encrypted"] = true;
   if (!vitals.stalled_shards.empty()) document["stalled_shards"] = vitals.stalled_shards;
   return dump_json(document);
 }

@@ -1,0 +1,40 @@
+// Compares the settings of DynamoDB tables with what the cluster provides. Pure.
+#pragma once
+
+#include "api/monitoring/documents/document.hpp"
+#include "api/monitoring/overview/advice.hpp"
+#include "cluster/state/state.hpp"
+#include "cluster/state/tables.hpp"
+
+#include <string>
+#include <vector>
+
+namespace ouro::api {
+
+/// The members that are not known to encrypt all their files, by name.
+struct EncryptionGaps {
+  std::vector<std::string> plain{};
+  std::vector<std::string> silent{};
+};
+
+/// From the documents "vitals". Members that were declared lost do not count.
+[[nodiscard]] EncryptionGaps encryption_gaps(const cluster::State& state,
+                                             const std::vector<NodeDocument>& vitals);
+
+struct UnmetSetting {
+  std::string text;  ///< Continues "the table asks for".
+  std::string fix;
+
+  auto operator<=>(const UnmetSetting&) const = default;
+};
+
+[[nodiscard]] std::vector<UnmetSetting> unmet_settings(const cluster::TableProtection& wanted,
+                                                       const cluster::State& state,
+                                                       const std::string& bucket,
+                                                       const EncryptionGaps& gaps);
+
+/// One element for each bucket and unmet setting, which names all its tables.
+[[nodiscard]] std::vector<Advice> table_advice(const cluster::State& state,
+                                               const std::vector<NodeDocument>& vitals);
+
+}  // namespace ouro::api

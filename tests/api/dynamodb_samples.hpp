@@ -115,6 +115,11 @@ inline std::vector<Sample> samples() {
        R"({"TableName":"orders","TimeToLiveSpecification":{"Enabled":true,"AttributeName":"n"}})"},
       {respond_edit<parse_tag_resource>, tagged + R"(","Tags":[{"Key":"k","Value":"v"}]})"},
       {respond_edit<parse_untag_resource>, tagged + R"(","TagKeys":["k"]})"},
+      {respond_edit<parse_update_table>, R"({"TableName":"orders","BillingMode":"PAY_PER_REQUEST",
+      "StreamSpecification":{"StreamEnabled":true,"StreamViewType":"KEYS_ONLY"},
+      "SSESpecification":{"Enabled":true,"SSEType":"KMS","KMSMasterKeyId":"k"}})"},
+      {respond_edit<parse_update_backups>, R"({"TableName":"orders",
+      "PointInTimeRecoverySpecification":{"PointInTimeRecoveryEnabled":true}})"},
   };
 }
 

@@ -13,6 +13,7 @@ suites += {'api': [
     'dashboard_test.cpp',
     'documents_test.cpp',
     'dynamodb_requests_test.cpp',
+    'dynamodb_streams_test.cpp',
     'events_test.cpp',
     'exposition_test.cpp',
     'guard_test.cpp',

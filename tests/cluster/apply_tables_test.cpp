@@ -16,8 +16,8 @@ TableDefinition orders_in(const State& state) {
   return *state.tables.at("b")->by_name.at("orders");
 }
 
-State with_orders() {
-  State state = founded_at(5, 3);
+State with_orders(std::uint32_t level = 5) {
+  State state = founded_at(level, 3);
   BucketProperties properties = strong_properties(1);
   properties.type = BucketType::dynamodb;
   const TableDefinition orders{
@@ -107,6 +107,41 @@ TEST_CASE("a damaged table definition is rejected, or is another canonical one")
     flipped[bit / 8] = static_cast<char>(flipped[bit / 8] ^ (1 << bit % 8));
     if (const auto table = decode_table(flipped)) CHECK(encode_table(*table) == flipped);
   }
+}
+
+SetTable with_stream(const State& state, std::uint64_t id) {
+  TableDefinition table = orders_in(state);
+  table.stream = TableStream{id};
+  return set(table);
+}
+
+TEST_CASE("a forced recovery ends a stream and begins another, and a snapshot keeps both") {
+  State state = with_orders(6);
+  CHECK(check_level(command(with_stream(state, 10)), 5).has_error());
+  done(state, with_stream(state, 10));
+  const StrongBucket shards = state.strong.at("b");
+  done(state, RecoverShards{"b", shards.era, {{0, shards.shards[0].wanted[0]}}});
+  const Result<State> decoded = decode_state(encode_state(state));
+  REQUIRE(decoded.has_value());
+  const State& read = *decoded;
+  const SharedTable ended = find_stream(read.tables.at("b").get(), 10);
+  REQUIRE(ended);
+  CHECK(has_expired(*ended->stream, ended->stream->ended_ms + 86'400'001));
+  CHECK(!has_expired(*ended->stream, ended->stream->ended_ms + 86'400'000));
+  CHECK(orders_in(read).stream.value().created_ms > ended->stream->created_ms);
+  CHECK(orders_in(read).stream.value().era > ended->stream->era);
+}
+
+TEST_CASE("the oldest ended stream makes room for the next") {
+  State state = with_orders(6);
+  for (const std::uint64_t id : {10U, 11U, 12U}) done(state, with_stream(state, id));
+  TableSet full = *state.tables.at("b");
+  const SharedTable filler = full.ended_streams.back();
+  full.ended_streams.resize(TableLimits::ended_streams, filler);
+  state.tables["b"] = std::make_shared<const TableSet>(full);
+  done(state, with_stream(state, 13));
+  CHECK(!find_stream(state.tables.at("b").get(), 10));
+  CHECK(find_stream(state.tables.at("b").get(), 12));
 }
 
 }  // namespace ouro::cluster::apply_tables_test

@@ -7,6 +7,7 @@ campaign = declare_dependency(
     'cycle_workload.cpp', 'document_workload.cpp', 'index_workload.cpp', 'job_workload.cpp',
     'lease_workload.cpp', 'lock_workload.cpp', 'range_workload.cpp', 'register_workload.cpp',
     'resident_workload.cpp', 'rest_client.cpp', 'rotating_index.cpp', 'ttl_workload.cpp',
+    'stream_mirror.cpp',
     'sdk_client.cpp', 'table_counter_workload.cpp', 'table_index_workload.cpp', 'table_lifecycle_workload.cpp',
     'feed_mirror.cpp', 'page_workload.cpp', 'unique_workload.cpp', 'watch_workload.cpp',
     link_with: history_checkers, include_directories: here, dependencies: [runtime, json],

@@ -11,7 +11,7 @@ Task<void> SdkClient::attempt(SdkCall& call) {
   if (call.attempts++ == 0) call.invocation = client_.unique();
   RestRequest request("POST", "/v1/dynamodb/" + client_.bucket(), call.request.dump());
   request.fields = {{"Content-Type", "application/x-amz-json-1.0"},
-                    {"X-Amz-Target", "DynamoDB_20120810." + call.operation},
+                    {"X-Amz-Target", std::string(call.service) + "_20120810." + call.operation},
                     {"amz-sdk-invocation-id", std::to_string(call.invocation)},
                     {"amz-sdk-request", "attempt=" + std::to_string(call.attempts)}};
   // A retry may then overtake the attempt before it.

@@ -20,6 +20,7 @@ struct SdkCall {
 
   bool succeeded() const { return answered && error.empty(); }
 
+  std::string_view service = "DynamoDB";
   std::string operation;
   Json request;
   std::uint64_t invocation = 0;

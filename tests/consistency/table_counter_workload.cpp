@@ -1,6 +1,8 @@
 // A shared counter, and conditional transfers between accounts in two tables, through the DynamoDB
 // API. A client retries each write until it has a response, so the final values are known exactly.
+// The first table has a stream.
 #include "tests/consistency/sdk_client.hpp"
+#include "tests/consistency/stream_mirror.hpp"
 
 #include <array>
 #include <map>
@@ -15,10 +17,15 @@ class TableCounterWorkload final : public Workload {
   explicit TableCounterWorkload(RestClient& client) : client_(client) {}
 
   Task<void> prepare() override {
-    for (const char* table : tables) co_await sdk_.create_table(table_definition(table));
+    Json streamed = table_definition(tables[0]);
+    streamed["StreamSpecification"] = {{"StreamEnabled", true},
+                                       {"StreamViewType", "NEW_AND_OLD_IMAGES"}};
+    co_await sdk_.create_table(std::move(streamed));
+    co_await sdk_.create_table(table_definition(tables[1]));
   }
 
   Task<bool> step(unsigned client) override {
+    if (client_.random().one_in(12)) return mirror_.poll(false);
     const std::uint64_t choice = client_.random().below(6);
     if (choice == 0) return read_counter(false);
     if (choice == 1) return read_accounts(false);
@@ -33,6 +40,7 @@ class TableCounterWorkload final : public Workload {
   Task<void> verify() override {
     co_await read_counter(true);
     co_await read_accounts(true);
+    co_await mirror_.verify(streamed_transfers_ + counts_.size());
   }
 
  private:
@@ -92,6 +100,8 @@ class TableCounterWorkload final : public Workload {
     const SdkCall& call = done.call;
     if (!sdk_.check(call, {"TransactionCanceledException"})) co_return true;
     for (std::size_t at = 0; at < accounts; ++at) balances_.at(at) += done.changes.at(at);
+    for (std::size_t at = 0; at < accounts; at += tables.size())
+      if (done.changes.at(at) != 0) ++streamed_transfers_;
     if (call.operation == "UpdateItem")
       client_.expect(counts_.insert(number_of(call.response.at("Attributes").at("n"))).second,
                      "every increment returns another count", call.response.dump());
@@ -141,6 +151,8 @@ class TableCounterWorkload final : public Workload {
   std::map<unsigned, Write> pending_;  // by client
   std::set<std::int64_t> counts_;      // that increments have returned
   Balances balances_{};
+  StreamMirror mirror_{client_, tables[0]};
+  std::size_t streamed_transfers_ = 0;  // debits and credits in that table
 };
 
 }  // namespace

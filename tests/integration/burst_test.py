@@ -23,11 +23,13 @@ DOCUMENT = json.dumps({"state": 1, "text": "d" * 1_000_000})
 KEYS = [{"p": {"S": "p"}, "s": {"N": str(number)}} for number in range(40)]
 ITEMS = [{**key, "text": {"S": "i" * 400_000}} for key in KEYS]
 TABLE = {"TableName": "items"}
+STREAM_START = {}  # gets its iterator once the table exists
 # Their requests and responses have no keys or items.
 WITHOUT_DATA = {
     "CreateTable", "DescribeTable", "UpdateTable", "DeleteTable", "ListTables", "TagResource", "UntagResource",
     "ListTagsOfResource", "UpdateTimeToLive", "DescribeTimeToLive", "DescribeContinuousBackups", "DescribeLimits",
-    "DescribeEndpoints"}
+    "DescribeEndpoints", "UpdateContinuousBackups", "ListBackups", "DescribeKinesisStreamingDestination",
+    "DescribeContributorInsights", "ListStreams", "DescribeStream", "GetShardIterator"}
 # The first segments of the paths that serve operators, and leases and locks, whose sizes are small.
 OTHER_PATHS = set("""anti-entropy arcs auth backup buckets cluster compact compaction config debug encryption events
     hints history hot-keys indexes leases liveness locks log overview ring scrub shards sightings slow tables transfers
@@ -40,8 +42,8 @@ def route(name, clients, path, body=None):
     return Burst(name, clients, name.split()[0].replace("del", "delete").upper(), path, body, {})
 
 
-def operation(name, clients, body):
-    return Burst(name, clients, "POST", "/", body, {"X-Amz-Target": f"DynamoDB_20120810.{name}"})
+def operation(name, clients, body, service="DynamoDB"):
+    return Burst(name, clients, "POST", "/", body, {"X-Amz-Target": f"{service}_20120810.{name}"})
 
 
 def operations(op, count, **more):
@@ -63,6 +65,7 @@ READS = [
     operation("BatchGetItem", 24, {"RequestItems": {"items": {"Keys": KEYS}}}),
     operation("TransactGetItems", 64, {"TransactItems": [{"Get": {**TABLE, "Key": key}} for key in KEYS[:10]]}),
     operation("Scan", 64, TABLE),
+    operation("GetRecords", 64, STREAM_START, "DynamoDBStreams"),
     operation("Query", 64, {**TABLE, "KeyConditionExpression": "p = :p",
                             "ExpressionAttributeValues": {":p": {"S": "p"}}}),
 ]
@@ -90,6 +93,18 @@ def encoded(body):
     return body if body is None else (body if isinstance(body, str) else json.dumps(body)).encode()
 
 
+def start_of_records(node):
+    """The request for the first page of the shard that has the items."""
+    def ask(name, **body):
+        return node.ask(*operation(name, 1, json.dumps(body), "DynamoDBStreams")[2:]).json()
+
+    arn = ask("ListStreams")["Streams"][0]["StreamArn"]
+    starts = [ask("GetShardIterator", StreamArn=arn, ShardId=shard["ShardId"], ShardIteratorType="TRIM_HORIZON")
+              for shard in ask("DescribeStream", StreamArn=arn)["StreamDescription"]["Shards"]]
+    requests = [{"ShardIterator": start["ShardIterator"]} for start in starts]
+    return next(each for each in requests if ask("GetRecords", **each, Limit=1)["Records"])
+
+
 class Bursts(process_test.ProcessTest):
     def fill(self, node):
         def succeed(method, path, body, headers=None):
@@ -108,11 +123,13 @@ class Bursts(process_test.ProcessTest):
             succeed("PUT", f"/v1/kv/strong/k{number}", DOCUMENT)
         succeed(*operation("CreateTable", 1, {
             **TABLE, "BillingMode": "PAY_PER_REQUEST",
+            "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"},
             "KeySchema": [{"AttributeName": "p", "KeyType": "HASH"}, {"AttributeName": "s", "KeyType": "RANGE"}],
             "AttributeDefinitions": [{"AttributeName": "p", "AttributeType": "S"},
                                      {"AttributeName": "s", "AttributeType": "N"}]})[2:])
         for item in ITEMS:
             succeed(*operation("PutItem", 1, {**TABLE, "Item": item})[2:])
+        STREAM_START.update(start_of_records(node))
 
     def statuses(self, server, burst):
         body, start = encoded(burst.body), threading.Barrier(burst.clients)

@@ -9,7 +9,7 @@ import unittest.mock
 
 from access_test import Users, audit_records, send
 from cluster import run_ouro, wait_until
-from dynamodb_fixture import DynamoDBTest, botocore, connect, create_table
+from dynamodb_fixture import DynamoDBTest, botocore, connect, connect_streams, create_table, stream
 
 ITEM = {"id": "a"}
 
@@ -130,6 +130,41 @@ class Access(Users, DynamoDBTest):
         audit = next(self.cluster.directory.glob("n2/**/audit"))
         wait_until(lambda: any((each["event"], each["user"]) == ("change", "owner") and "owned" in each["detail"]
                                for each in audit_records(audit)), 10, "the creation is recorded")
+
+    def test_each_read_of_a_stream_needs_its_grants_and_a_denial_is_audited(self):
+        table = self.table(**stream())
+
+        def reader(name, *verbs):
+            client = connect_streams(self.cluster.nodes[1].port, self.user(name, table.name, *verbs),
+                                     self.cluster.ca_file)
+            self.addCleanup(client.close)
+            return client
+
+        verbs, named = {"read", "watch", "history"}, {"StreamArn": table.latest_stream_arn}
+        allowed = reader("streamer", *verbs)
+        shard = allowed.describe_stream(**named)["StreamDescription"]["Shards"][0]
+        start = {**named, "ShardId": shard["ShardId"], "ShardIteratorType": "LATEST"}
+        iterator = allowed.get_shard_iterator(**start)["ShardIterator"]
+        self.assertEqual(allowed.get_records(ShardIterator=iterator)["Records"], [])
+        for verb in verbs:
+            denied = reader(f"no-{verb}", *(verbs - {verb}))
+            self.assert_error("AccessDeniedException", denied.describe_stream, **named)
+            self.assert_error("AccessDeniedException", denied.get_shard_iterator, **start)
+            self.assert_error("AccessDeniedException", denied.get_records, ShardIterator=iterator)
+        self.table(suffix="-hidden", **stream())
+        self.assertEqual([each["TableName"] for each in allowed.list_streams()["Streams"]], [table.name])
+        audit = next(self.cluster.directory.glob("n2/**/audit"))
+        wait_until(lambda: any((each["event"], each["user"]) == ("denial", "no-history")
+                               for each in audit_records(audit)), 10, "the denial is recorded")
+
+    def test_a_cluster_that_encrypts_accepts_encryption_but_no_kms_key(self):
+        self.expect(201, send(self.admin, "PUT", "/v1/buckets/strict",
+                              {"conflict": "strong", "type": "dynamodb", "shards": 1}))
+        table = create_table(self.signing(self.keys, "/v1/dynamodb/strict"), "sealed", {"id": "S"},
+                             SSESpecification={"Enabled": True})
+        self.assertEqual(table.sse_description, {"Status": "ENABLED", "SSEType": "KMS"})
+        self.assert_error("ValidationException", table.update,
+                          SSESpecification={"Enabled": True, "KMSMasterKeyId": "alias/mine"})
 
     def test_only_verified_requests_count_against_the_rate_limit(self):
         keys = self.user("limited", "any", "read", rate_limit=1)

@@ -20,12 +20,24 @@ except ImportError:
     os.execv(SYSTEM_PYTHON, [SYSTEM_PYTHON, "-B", *sys.argv])  # python3-boto3 is installed for this one only
 
 
-def connect(port, keys=("any", "any"), ca_file=None, path=""):
-    """A boto3 resource. It does not validate parameters, so that invalid ones reach the node."""
-    return boto3.resource(
-        "dynamodb", endpoint_url=f"{'https' if ca_file else 'http'}://127.0.0.1:{port}{path}", region_name="local",
+def options(port, keys=("any", "any"), ca_file=None, path=""):
+    """boto3 does not validate parameters with these, so that invalid ones reach the node."""
+    return dict(
+        endpoint_url=f"{'https' if ca_file else 'http'}://127.0.0.1:{port}{path}", region_name="local",
         aws_access_key_id=keys[0], aws_secret_access_key=keys[1], verify=ca_file,
         config=botocore.config.Config(parameter_validation=False, proxies={}))
+
+
+def connect(*where, **more):
+    return boto3.resource("dynamodb", **options(*where, **more))
+
+
+def connect_streams(*where, **more):
+    return boto3.client("dynamodbstreams", **options(*where, **more))
+
+
+def stream(view="NEW_AND_OLD_IMAGES"):
+    return {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": view}}
 
 
 def key_schema(*names):

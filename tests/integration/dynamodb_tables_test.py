@@ -83,7 +83,7 @@ class Tables(TableTest):
                       {"GlobalSecondaryIndexes": [index("twice", "id")] * 2},
                       {"GlobalSecondaryIndexes": [index(f"index{number}", "id") for number in range(21)]},
                       {"GlobalSecondaryIndexes": [index("some", "id", projection="INCLUDE")]},
-                      {"StreamSpecification": {"StreamEnabled": True}}, {"SSESpecification": {"Enabled": True}},
+                      {"StreamSpecification": {"StreamEnabled": True}}, {"SSESpecification": {"SSEType": "KMS"}},
                       {"KeySchema": [None]}, {"Unknown": 1}):
             self.assertIn(INVALID, self.send("CreateTable", definition("invalid", **wrong)).json()["__type"], wrong)
         self.assert_error(MISSING, self.client.describe_table, TableName="invalid")

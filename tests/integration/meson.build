@@ -58,6 +58,7 @@ other_tests = [
   'documents',
   'dynamodb_access',
   'dynamodb_balancer',
+  'dynamodb_streams',
   'dynamodb_tables',
   'engine',
   'holders',

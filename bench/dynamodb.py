@@ -11,6 +11,7 @@ import hashlib
 import hmac
 import json
 import pathlib
+import re
 import socket
 import statistics
 import subprocess
@@ -47,10 +48,10 @@ class Servers:
         threads = [path for pid in self.pids for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")]
         return sum(int(path.read_text().split()[0]) for path in threads) / 1e9
 
-    def signed(self, operation: str, **parameters: Any) -> Request:
+    def signed(self, operation: str, service: str = "DynamoDB", /, **parameters: Any) -> Request:
         body, now = json.dumps(parameters), time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         headers = {"content-type": "application/x-amz-json-1.0", "host": "localhost", "x-amz-date": now,
-                   "x-amz-target": f"DynamoDB_20120810.{operation}"}
+                   "x-amz-target": f"{service}_20120810.{operation}"}
         names, scope = ";".join(headers), f"{now[:8]}/us-east-1/dynamodb/aws4_request"
         lines = "".join(f"{name}:{value}\n" for name, value in headers.items())
         canonical = f"POST\n/\n\n{lines}\n{names}\n{hashlib.sha256(body.encode()).hexdigest()}"
@@ -68,15 +69,15 @@ class Servers:
             sys.exit(f"{request[:3]}: {response!r}")
         return response.json()
 
-    def create_table(self, name: str, indexed: bool) -> None:
+    def create_table(self, name: str, indexed: bool, **more: Any) -> None:
         index = {"IndexName": "owner", "KeySchema": [{"AttributeName": "owner", "KeyType": "HASH"}],
                  "Projection": {"ProjectionType": "ALL"}}
         attributes = [{"AttributeName": each, "AttributeType": "S"} for each in ("id", "owner")[:1 + indexed]]
         self.ask(self.signed("CreateTable", TableName=name, BillingMode="PAY_PER_REQUEST",
                              KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}], AttributeDefinitions=attributes,
-                             **({"GlobalSecondaryIndexes": [index]} if indexed else {})))
+                             **({"GlobalSecondaryIndexes": [index]} if indexed else {}), **more))
         describe = self.signed("DescribeTable", TableName=name)
-        harness.wait_until(lambda: "CREATING" not in str(self.ask(describe)), 60, f"{name} is active")
+        harness.wait_until(lambda: not re.search("CREATING|UPDATING", str(self.ask(describe))), 60, f"{name} is active")
 
     def microseconds(self, requests: list[Request]) -> float:
         """The CPU of all processes per request."""

@@ -3,6 +3,7 @@
 #include "tests/engine/value_fixture.hpp"
 
 #include <algorithm>
+#include <vector>
 
 namespace ouro::engine::value_collection_test {
 namespace {
@@ -39,6 +40,27 @@ TEST_CASE("overwrites stay within 1.75 times the live data, also during compacti
   }
   CHECK(peak <= 1.75);
   CHECK(t.matches_model());
+}
+
+TEST_CASE("a merge copies the worst files, up to an eighth of the values or four full files",
+          "[values][collection]") {
+  const auto relocated = [](std::uint64_t files) {
+    constexpr std::uint64_t live = 32 << 20;
+    FileMeta table;
+    std::vector<ValueFileShape> values;
+    for (std::uint64_t number = 1; number <= files; ++number) {
+      table.values.push_back({number, live});
+      values.push_back({number, live, live + number});
+    }
+    TableShape shape;
+    shape[1].push_back({&table});
+    CompactionPlan plan;
+    plan.inputs = {table.number};
+    add_relocations(plan, {shape, values, Options()});
+    return plan.relocate;
+  };
+  CHECK(relocated(24) == std::vector<std::uint64_t>{22, 23, 24});
+  CHECK(relocated(1000).size() == 8);
 }
 
 TEST_CASE("a full level 0 is merged before garbage is collected", "[values][collection]") {

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Requests that need no value, or only a part of one, do not read value files or send values between nodes."""
 import base64
+import contextlib
 import json
 import os
 import pathlib
@@ -117,6 +118,29 @@ class ValueFilesTest(cluster.ClusterTest):
         self.assertGreater(len(items), 2)
         for item, key in zip(items, sorted(KEYS, reverse=True)):
             self.assertTrue(base64.b64decode(item["value_base64"]) == values[key], key)
+
+    def has_dictionary(self, database: str) -> bool:
+        """The end marker of a value file has a payload of four bytes: the size of its dictionary."""
+        for path in self.cluster.directory.glob(f"n*/data/{database}/*.val"):
+            with contextlib.suppress(FileNotFoundError):  # collected meanwhile
+                marker = path.read_bytes()[-16:-8]
+                if marker[:4] == b"\x08\0\0\0" and any(marker[4:]):
+                    return True
+        return False
+
+    def test_similar_values_share_a_dictionary_in_both_databases(self) -> None:
+        node, common = self.cluster.nodes[0], os.urandom(3000)
+        self.ouro("bucket", "set", "alike", "conflict=lww")
+        self.ouro("bucket", "set", "alike-strong", "conflict=strong", "shards=1")
+        values = {f"/v1/kv/{bucket}/{key}": common + os.urandom(100)
+                  for bucket in ("alike", "alike-strong") for key in range(60)}
+        for path, value in values.items():
+            wait_until(lambda: node.ask("PUT", path, value).status < 300, 60, f"{path} is written")
+        self.ouro("node", "compact")
+        for database in "data", "strong":
+            self.assertTrue(self.has_dictionary(database), database)
+        for path, value in values.items():
+            self.assertTrue(node.ask("GET", path).body == value, path)
 
     def test_the_storage_tools_report_value_files(self) -> None:
         self.fill("tools", "w=3")

@@ -62,6 +62,13 @@ class RecordIterator {
   bool malformed_ = false;
 };
 
+/// The keys that a restore of missing keys has not written.
+struct UnwrittenKeys {
+  std::uint64_t expired = 0;
+  std::uint64_t existing = 0;
+  std::uint64_t duplicates = 0;  ///< Another key has their value of a unique index.
+};
+
 struct BucketGeneration {
   std::string name{};
   std::uint64_t generation = 0;

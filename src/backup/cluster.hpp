@@ -3,6 +3,7 @@
 
 #include "backup/conversion_state.hpp"
 #include "backup/format/manifest.hpp"
+#include "runtime/backup_changes.hpp"
 #include "runtime/backup_records.hpp"
 #include "runtime/time_state.hpp"
 
@@ -53,6 +54,7 @@ struct ClusterInfo {
   /// empty.
   std::string default_regions{};
   unsigned default_n = 0;
+  std::vector<std::string> history_buckets{};  ///< Those that set `history`, in order.
 
   /// False if the two are known to describe different clusters.
   bool may_be(const ClusterInfo& other) const {
@@ -129,6 +131,13 @@ struct TableRestore {
   SavedTable table{};
 };
 
+/// The newest interval of a followed bucket.
+struct FollowedRange {
+  BucketGeneration bucket{};
+  WallTime earliest = 0;  ///< 0: it has been waiting for a base backup since `latest`.
+  WallTime latest = 0;
+};
+
 /// Each call is one attempt, and may be repeated after a transient error (is_transient()).
 /// Error stale_epoch means that the bucket has another generation, or that its cut was lost.
 /// Thread-safe.
@@ -177,6 +186,12 @@ class Cluster {
   virtual Result<ConversionState> convert(const ConversionRequest& request) = 0;
   /// Returns how many of the keys were left out because they have expired.
   virtual Result<std::uint64_t> write(const RecordBatch& batch) = 0;
+  /// Writes only the keys that do not exist. This and the next two need feature level 6.
+  virtual Result<UnwrittenKeys> write_missing(const RecordBatch& batch) = 0;
+  /// `since` is a cursor or "now". Error stale_epoch if the changes after it are no longer kept.
+  virtual Result<ChangePage> changes(const BucketGeneration& bucket, const std::string& since) = 0;
+  virtual Status report_follower(const std::string& destination,
+                                 std::span<const FollowedRange> buckets) = 0;
 };
 
 }  // namespace ouro::backup

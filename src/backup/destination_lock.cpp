@@ -16,16 +16,25 @@ using namespace std::chrono_literals;
 
 constexpr std::string_view shared_prefix = "locks/shared-";
 constexpr std::string_view exclusive_prefix = "locks/exclusive-";
+constexpr std::string_view follower_prefix = "locks/follower";  // then a founding id and '-'
 constexpr int renewals_per_ttl = 12;
 constexpr const char* lock_content = "A run of ouro backup holds this lock.\n";
 
 /// The seconds in "locks/MODE-SECONDS-RANDOM"; nothing for another name.
 std::optional<std::uint32_t> ttl_in_name(std::string_view name) {
   constexpr std::size_t random_size = 17;
-  if (!name.starts_with(shared_prefix) && !name.starts_with(exclusive_prefix)) return std::nullopt;
+  if (!name.starts_with(shared_prefix) && !name.starts_with(exclusive_prefix) &&
+      !name.starts_with(follower_prefix))
+    return std::nullopt;
   name.remove_prefix(name.find('-') + 1);
   if (name.size() < random_size) return std::nullopt;
   return parse_integer<std::uint32_t>(name.substr(0, name.size() - random_size));
+}
+
+bool locks_conflict(std::string_view a, std::string_view b) {
+  if (a.starts_with(follower_prefix) || b.starts_with(follower_prefix))
+    return a.substr(0, a.find('-')) == b.substr(0, b.find('-'));
+  return a.starts_with(exclusive_prefix) || b.starts_with(exclusive_prefix);
 }
 
 Error lock_lapsed() {
@@ -44,7 +53,7 @@ LockRivals find_rivals(const std::vector<StoredObject>& locks, const StoredObjec
     if (!ttl || lock.name == own.name) continue;
     if (lock.modified + *ttl * second + second < own.modified)
       rivals.expired.push_back(lock);
-    else if (own.name.starts_with(exclusive_prefix) || lock.name.starts_with(exclusive_prefix))
+    else if (locks_conflict(own.name, lock.name))
       rivals.live.push_back(lock);
   }
   return rivals;
@@ -73,10 +82,9 @@ Status DestinationLock::write_object() {
   return written;
 }
 
-Result<std::vector<StoredObject>> DestinationLock::try_acquire(LockMode mode) {
+Result<std::vector<StoredObject>> DestinationLock::try_acquire(std::string_view prefix) {
   const std::lock_guard guard(writing_);
-  name_ = fmt::format("{}{}-{:016x}", mode == LockMode::shared ? shared_prefix : exclusive_prefix,
-                      ttl_.count(), environment_.next());
+  name_ = fmt::format("{}{}-{:016x}", prefix, ttl_.count(), environment_.next());
   const Status written = with_retries(environment_, [this] {
     renewed_ = environment_.elapsed();
     return write_object();
@@ -102,11 +110,19 @@ Result<std::vector<StoredObject>> DestinationLock::try_acquire(LockMode mode) {
 }
 
 Status DestinationLock::acquire(LockMode mode) {
+  return acquire_named(mode == LockMode::shared ? shared_prefix : exclusive_prefix);
+}
+
+Status DestinationLock::acquire_as_follower(std::uint64_t founding) {
+  return acquire_named(fmt::format("{}{:016x}-", follower_prefix, founding));
+}
+
+Status DestinationLock::acquire_named(std::string_view prefix) {
   constexpr std::size_t rivals_max = 100;
   std::map<std::string, WallTime> seen;
   lapsed_ = false;
   while (!environment_.interrupted()) {
-    const Result<std::vector<StoredObject>> rivals = try_acquire(mode);
+    const Result<std::vector<StoredObject>> rivals = try_acquire(prefix);
     if (!rivals) return rivals.error();
     if (rivals->empty()) return {};
     if (seen.empty())

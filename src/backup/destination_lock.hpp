@@ -1,4 +1,5 @@
-// Keeps prune apart from all other runs on a destination.
+// Keeps prune apart from all other runs on a destination, and a cluster's followers from each
+// other.
 #pragma once
 
 #include "backup/environment.hpp"
@@ -8,6 +9,7 @@
 #include <cstdint>
 #include <mutex>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ouro::backup {
@@ -37,6 +39,8 @@ class DestinationLock {
 
   /// Waits for the locks of dead runs to expire. Error exists if a rival renews its lock.
   Status acquire(LockMode mode);
+  /// The same for a lock that excludes only the other followers of that cluster.
+  Status acquire_as_follower(std::uint64_t founding);
   void release();
 
   /// Renews the lock if that is due, and fails with closed once it has lapsed. Succeeds if no lock
@@ -47,10 +51,12 @@ class DestinationLock {
 
   /// The destination's time when the lock was last acquired; 0 if it never was.
   WallTime acquired_at() const { return acquired_at_; }
+  std::chrono::seconds ttl() const { return ttl_; }
 
  private:
+  Status acquire_named(std::string_view prefix);
   /// Returns the live rivals, and holds the lock if there are none.
-  Result<std::vector<StoredObject>> try_acquire(LockMode mode);
+  Result<std::vector<StoredObject>> try_acquire(std::string_view prefix);
   Status check_age();
   /// The caller holds writing_.
   Status write_object();

@@ -22,6 +22,8 @@ namespace {
 
 /// Longer than the routes' own deadlines.
 constexpr std::chrono::seconds cluster_request_timeout{70};
+/// A node that hangs must not hold up a follower for long.
+constexpr std::chrono::seconds changes_request_timeout{15};
 constexpr std::string_view scan_path = "/v1/backup/scan";
 constexpr std::string_view restores_path = "/v1/backup/restores/";
 
@@ -116,6 +118,7 @@ class HttpCluster final : public Cluster {
         info.default_regions = defaults->at("regions");
         info.default_n = defaults->at("n");
       }
+      info.history_buckets = json.value("history_buckets", std::vector<std::string>());
       info.epoch = json.value("epoch", std::uint64_t{0});
       if (const auto last = json.find("last_restore"); last != json.end())
         info.last_restore = LastRestore{std::stoull(last->value("id", "0"), nullptr, 16),
@@ -317,6 +320,37 @@ class HttpCluster final : public Cluster {
         [](const nlohmann::json& json) { return json.at("expired").get<std::uint64_t>(); });
   }
 
+  Result<UnwrittenKeys> write_missing(const RecordBatch& batch) override {
+    const std::string target =
+        fmt::format("{}?generation={}&missing=1&restore={}", bucket_path("records", batch.bucket),
+                    batch.generation, batch.restore_id);
+    return parse_response<UnwrittenKeys>(
+        send("POST", target, batch.records, "application/octet-stream"),
+        [](const nlohmann::json& json) {
+          return UnwrittenKeys{json.at("expired"), json.at("existing"), json.at("duplicates")};
+        });
+  }
+
+  Result<ChangePage> changes(const BucketGeneration& bucket, const std::string& since) override {
+    const Result<std::string> response =
+        send("GET", fmt::format("{}?generation={}&since={}", bucket_path("changes", bucket.name),
+                                bucket.generation, percent_encode(since, false)));
+    if (!response) return response.error();
+    return decode_change_page(*response);
+  }
+
+  Status report_follower(const std::string& destination,
+                         std::span<const FollowedRange> buckets) override {
+    nlohmann::json body{{"destination", destination}, {"buckets", nlohmann::json::array()}};
+    for (const FollowedRange& range : buckets)
+      body["buckets"].push_back({{"name", range.bucket.name},
+                                 {"generation", range.bucket.generation},
+                                 {"earliest_us", range.earliest},
+                                 {"latest_us", range.latest}});
+    return status_of(send("PUT", "/v1/backup/last/follower",
+                          body.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)));
+  }
+
  private:
   Result<std::string> send(const char* method, const std::string& target,
                            std::string_view body = {},
@@ -329,6 +363,7 @@ class HttpCluster final : public Cluster {
                          .sends_timeout = false,
                          .timeout = cluster_request_timeout,
                          .cancelled = interrupted_};
+    if (target.starts_with("/v1/backup/changes/")) request.timeout = changes_request_timeout;
     request.headers.emplace_back(backup_format_header, std::to_string(backup_format_max));
     if (!body.empty()) request.headers.emplace_back("Content-Type", content_type);
     Result<client::Answer> answer = sender_(request);

@@ -3,6 +3,8 @@
 #include "backup/format/patch.hpp"
 #include "base/text.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -40,6 +42,10 @@ std::optional<Sha256Digest> chunk_in_name(std::string_view name) {
 }
 
 std::string manifest_name(const std::string& id) { return std::string(manifest_folder) + id; }
+
+std::string log_object_name(std::uint64_t founding, std::uint64_t sequence) {
+  return fmt::format("log/{:016x}/{:012}", founding, sequence);
+}
 
 Result<bool> Repository::lock_for_reading() {
   const Status locked = lock_.acquire(LockMode::shared);
@@ -145,6 +151,35 @@ Result<Manifest> Repository::read_manifest(const std::string& name) {
   return manifest;
 }
 
+Result<LogInventory> Repository::list_logs() {
+  LogInventory logs;
+  const Status listed = for_each("log/", [&logs](const StoredObject& object) {
+    const std::string_view name = object.name;
+    const auto founding = parse_integer<std::uint64_t>(name.substr(name.find('/') + 1, 16), 16);
+    const auto sequence = parse_integer<std::uint64_t>(name.substr(name.rfind('/') + 1));
+    if (founding && sequence && name == log_object_name(*founding, *sequence))
+      logs[*founding].push_back(*sequence);
+  });
+  if (!listed) return listed.error();
+  for (auto& [founding, sequences] : logs) std::ranges::sort(sequences);
+  return logs;
+}
+
+Result<LogObject> Repository::read_log_object(std::uint64_t founding, std::uint64_t sequence) {
+  const std::string name = log_object_name(founding, sequence);
+  const Result<std::string> bytes = get(name);
+  const Result<Envelope> envelope = envelope_of(bytes, ObjectKind::log);
+  if (!envelope) return about_object(name, envelope.error());
+  const Result<const MasterKey*> key = key_of({.id = name, .key = envelope->key});
+  if (!key) return key.error();
+  Result<LogObject> object = open_log_object(*envelope, *key);
+  if (!object) return about_object(name, object.error());
+  if (object->founding != founding || object->sequence != sequence)
+    return about_object(name, {ErrorCode::corruption, "it belongs to another place in a log"});
+  object->hash = sha256(*bytes);
+  return object;
+}
+
 Result<std::string> Repository::read_chunk(const Sha256Digest& id, const MasterKey* key) {
   const std::string name = chunk_name(id);
   const Result<std::string> object = get(name);
@@ -158,6 +193,11 @@ Result<std::string> Repository::read_chunk(const Sha256Digest& id, const MasterK
 }
 
 Result<Repository::ChainContent> Repository::read_chain(const Chunk& chunk, const MasterKey* key) {
+  return overlay_ ? overlay_(chunk) : read_stored_chain(chunk, key);
+}
+
+Result<Repository::ChainContent> Repository::read_stored_chain(const Chunk& chunk,
+                                                               const MasterKey* key) {
   Result<std::string> records = read_chunk(chunk.id, key);
   if (!records) return records.error();
   std::uint64_t stored = records->size();

@@ -1,14 +1,17 @@
-// The chunks and manifests at a destination.
+// The chunks, manifests and logs at a destination.
 #pragma once
 
 #include "backup/destination_lock.hpp"
+#include "backup/format/log_object.hpp"
 #include "backup/format/manifest.hpp"
 
 #include <algorithm>
 #include <atomic>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ouro::backup {
@@ -18,6 +21,11 @@ std::string chunk_name(const Sha256Digest& id);
 /// Nothing for a name that chunk_name() does not produce.
 std::optional<Sha256Digest> chunk_in_name(std::string_view name);
 std::string manifest_name(const std::string& id);
+/// "log/FOUNDING/SEQUENCE"
+std::string log_object_name(std::uint64_t founding, std::uint64_t sequence);
+
+/// The ascending sequence numbers of each log's objects, by founding id. No entry is empty.
+using LogInventory = std::map<std::uint64_t, std::vector<std::uint64_t>>;
 
 /// Whether an error of a read is about the object itself, and not about access to it.
 inline bool is_damage(const Error& error) {
@@ -41,6 +49,10 @@ class Repository {
         environment_(environment),
         keys_(keys),
         lock_(store, environment, lock_ttl) {}
+
+  /// The same destination and keys, with a lock of its own.
+  Repository(const Repository& other, Environment& environment)
+      : Repository(other.store_, environment, other.keys_, other.lock_.ttl()) {}
 
   Environment& environment() { return environment_; }
   DestinationLock& lock() { return lock_; }
@@ -68,6 +80,10 @@ class Repository {
   Result<ManifestIndex> read_index(const std::string& name);
   Result<Manifest> read_manifest(const std::string& name);
 
+  Result<LogInventory> list_logs();
+  /// Errors: corruption, not_found, and those of key_of().
+  Result<LogObject> read_log_object(std::uint64_t founding, std::uint64_t sequence);
+
   /// The records of a chunk before its patches, or a patch, verified against its id.
   Result<std::string> read_chunk(const Sha256Digest& id, const MasterKey* key);
   struct ChainContent {
@@ -76,6 +92,11 @@ class Repository {
   };
   /// The records of a chunk with its patches applied.
   Result<ChainContent> read_chain(const Chunk& chunk, const MasterKey* key);
+  /// The same, whatever the overlay is.
+  Result<ChainContent> read_stored_chain(const Chunk& chunk, const MasterKey* key);
+  using ChunkOverlay = std::function<Result<ChainContent>(const Chunk&)>;
+  /// Unless it is null, `overlay` answers read_chain(). No other thread may be reading.
+  void set_overlay(ChunkOverlay overlay) { overlay_ = std::move(overlay); }
   /// Verifies only the checksum, which needs no key.
   Status check_chunk(const Sha256Digest& id);
 
@@ -93,6 +114,7 @@ class Repository {
   Environment& environment_;
   const Keyring* keys_;
   DestinationLock lock_;
+  ChunkOverlay overlay_;
   std::atomic<std::uint64_t> unusable_ = 0;
 };
 

@@ -18,13 +18,13 @@ constexpr std::size_t object_size_max = std::size_t{256} << 20;
 /// The most bytes of a chunk's records or of a patch, uncompressed.
 constexpr std::size_t chunk_size_max = std::size_t{64} << 20;
 
-enum class ObjectKind : std::uint8_t { chunk = 1, manifest = 2, journal = 3 };
+enum class ObjectKind : std::uint8_t { chunk = 1, manifest = 2, journal = 3, log = 4 };
 
 struct ObjectParts {
   ObjectKind kind = ObjectKind::chunk;
   std::string_view open{};     ///< Readable without the key, and authenticated with it.
   std::string_view content{};  ///< Compressed and, with a key, encrypted.
-  std::uint8_t version = 1;    ///< 2 to 5 exist for manifests only.
+  std::uint8_t version = 1;    ///< 2 to 6 exist for manifests only.
 };
 
 /// `key` may be null. `random` gives the salt that makes the encryption key unique to the object.

@@ -43,6 +43,7 @@ std::vector<std::string> read_names(Reader& reader) {
 
 /// The lowest that can hold the manifest, so that older releases read it if they can restore it.
 std::uint8_t version_for(const Manifest& manifest) {
+  if (manifest.summary.log_sequence != 0) return backup_format_with_log;
   const auto has_tables = [](const BucketBackup& bucket) { return !bucket.info.tables.empty(); };
   if (manifest.lists_tables || std::ranges::any_of(manifest.buckets, has_tables))
     return backup_format_with_tables;
@@ -63,6 +64,7 @@ void put_summary(std::string& out, const Summary& summary, std::uint8_t version)
   for (const std::string& node : summary.missed) put_sized(out, node);
   if (version >= 3) put_varint(out, summary.missed_regions.size());
   for (const std::string& region : summary.missed_regions) put_sized(out, region);
+  if (version >= backup_format_with_log) put_varint(out, summary.log_sequence);
 }
 
 /// Appends the ids of the bucket's objects to `ids`, and all else to `out`.
@@ -184,6 +186,7 @@ Result<ManifestIndex> read_index(const Envelope& envelope) {
     *number = reader.varint();
   summary.missed = read_names(reader);
   if (envelope.version >= 3) summary.missed_regions = read_names(reader);
+  if (envelope.version >= backup_format_with_log) summary.log_sequence = reader.varint();
   index.chunks.resize(reader.rest().size() / sizeof(Sha256Digest));
   for (Sha256Digest& chunk : index.chunks)
     std::ranges::copy(reader.bytes(chunk.size()), chunk.begin());
@@ -217,6 +220,20 @@ Result<Manifest> open_manifest(const Envelope& envelope, const MasterKey* key) {
   }
   if (!reader.finished() || !ids.empty()) return malformed_manifest();
   return manifest;
+}
+
+std::string encode_definition(const BucketInfo& bucket) {
+  std::string bytes, no_ids;
+  put_bucket(bytes, no_ids, {bucket}, false);
+  return bytes;
+}
+
+Result<BucketInfo> decode_definition(std::string_view bytes) {
+  Reader reader(bytes);
+  std::span<const Sha256Digest> no_ids;
+  BucketBackup bucket = read_bucket(reader, no_ids, false);
+  if (!reader.finished()) return Error{ErrorCode::corruption, "a definition does not decode"};
+  return std::move(bucket.info);
 }
 
 std::string make_backup_id(std::uint64_t sequence, WallTime time, std::uint32_t random) {

@@ -91,6 +91,9 @@ struct Summary {
   /// Regions that had no read quorum. A manifest has version 3 only if there are any, and
   /// version 4 only if a bucket has indexes.
   std::vector<std::string> missed_regions{};
+  /// The newest object in the cluster's log when the backup began; the backup has the changes of
+  /// all up to it. 0: there was no log. Otherwise the manifest has version 6.
+  std::uint64_t log_sequence = 0;
 };
 
 struct Manifest {
@@ -116,6 +119,11 @@ struct ManifestIndex {
 /// Errors: corruption, unsupported.
 Result<ManifestIndex> read_index(const Envelope& envelope);
 Result<Manifest> open_manifest(const Envelope& envelope, const MasterKey* key);
+
+/// A bucket without its segments, as a manifest stores it.
+std::string encode_definition(const BucketInfo& bucket);
+/// Error corruption.
+Result<BucketInfo> decode_definition(std::string_view bytes);
 
 /// "000012-20261225T233330Z-1f2e3d4c". Ids sort by `sequence`, whatever clocks do.
 std::string make_backup_id(std::uint64_t sequence, WallTime time, std::uint32_t random);

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <span>
 #include <utility>
 
 namespace ouro::backup {
@@ -87,6 +88,12 @@ Result<std::vector<CatalogEntry>> list_backups(Repository& repository) {
   const Result<ChunkInventory> inventory = list_chunks(repository);
   if (!inventory) return inventory.error();
   return read_catalog(repository, &inventory->chunks);
+}
+
+std::string some_names(const std::vector<std::string>& names, std::size_t most) {
+  if (names.size() <= most) return fmt::format("{}", fmt::join(names, ", "));
+  return fmt::format("{} and {} more", fmt::join(std::span(names).first(most), ", "),
+                     names.size() - most);
 }
 
 Result<std::string> find_backup(const std::vector<std::string>& ids, const std::string& wanted) {

@@ -36,6 +36,9 @@ Result<std::vector<CatalogEntry>> list_backups(Repository& repository);
 
 // The rest is pure code.
 
+/// For a message: the first few names, and how many more there are.
+std::string some_names(const std::vector<std::string>& names, std::size_t most = 20);
+
 /// The id that `wanted` names: a whole id, or its sequence number. Errors: not_found, and
 /// invalid_argument if several match.
 Result<std::string> find_backup(const std::vector<std::string>& ids, const std::string& wanted);

@@ -45,7 +45,8 @@ class BackupRun {
         sizes_(options.chunks) {}
 
   Result<CreateReport> run() {
-    if (const Status allowed = check_encryption(); !allowed) return allowed.error();
+    if (const Status allowed = check_encryption(cluster_, repository_, options_); !allowed)
+      return allowed.error();
     if (const Status locked = repository_.lock().acquire(LockMode::shared); !locked)
       return locked.error();
     const LockRelease release(repository_);
@@ -70,17 +71,6 @@ class BackupRun {
     return error;
   }
 
-  Status check_encryption() {
-    if (repository_.active_key() != nullptr || options_.allow_unencrypted) return {};
-    const Result<bool> encrypts =
-        with_retries(environment_, [&] { return cluster_.encrypts_at_rest(); });
-    if (!encrypts) return encrypts.error();
-    if (!*encrypts) return {};
-    return Error{ErrorCode::invalid_argument,
-                 "the cluster encrypts its data at rest; pass --key-file to encrypt the backup, or "
-                 "--allow-unencrypted"};
-  }
-
   Status begin() {
     const Result<ClusterInfo> info = info_with_settled_time(cluster_, environment_);
     if (!info) return info.error();
@@ -98,11 +88,21 @@ class BackupRun {
     if (!ids) return ids.error();
     Status loaded = warn_of_restores();
     if (loaded) loaded = load_previous(*ids);
+    if (loaded) loaded = note_log_position();
     if (loaded && options_.resume) loaded = load_checkpoint();
     if (!loaded) return loaded;
     const std::uint64_t last = ids->empty() ? 0 : sequence_of(ids->back()).value_or(0);
     summary_.id =
         make_backup_id(last + 1, summary_.started, static_cast<std::uint32_t>(environment_.next()));
+    return {};
+  }
+
+  /// Lets a follower use this backup as a base.
+  Status note_log_position() {
+    if (!supports(info_.feature_level, Feature::continuous_backup)) return {};
+    const Result<LogInventory> logs = repository_.list_logs();
+    if (!logs) return logs.error();
+    if (logs->contains(info_.founding)) summary_.log_sequence = logs->at(info_.founding).back();
     return {};
   }
 
@@ -160,6 +160,7 @@ class BackupRun {
     }
     report_.resumed = true;
     summary_.started = checkpoint->summary.started;
+    summary_.log_sequence = checkpoint->summary.log_sequence;
     missed_.insert(checkpoint->summary.missed.begin(), checkpoint->summary.missed.end());
     note_missed_regions(checkpoint->summary.missed_regions);
     // The checkpoint of an older command has the items of tables without their definitions.
@@ -470,6 +471,17 @@ class BackupRun {
 
 std::string checkpoint_name(std::uint64_t identity) {
   return fmt::format("checkpoints/{:016x}", identity);
+}
+
+Status check_encryption(Cluster& cluster, Repository& repository, const CreateOptions& options) {
+  if (repository.active_key() != nullptr || options.allow_unencrypted) return {};
+  const Result<bool> encrypts =
+      with_retries(repository.environment(), [&] { return cluster.encrypts_at_rest(); });
+  if (!encrypts) return encrypts.error();
+  if (!*encrypts) return {};
+  return Error{ErrorCode::invalid_argument,
+               "the cluster encrypts its data at rest; pass --key-file to encrypt the backup, or "
+               "--allow-unencrypted"};
 }
 
 Result<CreateReport> create_backup(Cluster& cluster, Repository& repository,

@@ -36,6 +36,9 @@ struct CreateReport {
 /// `identity` is ClusterInfo::identity().
 std::string checkpoint_name(std::uint64_t identity);
 
+/// Error invalid_argument if data that is encrypted at rest would be stored in plain unasked.
+Status check_encryption(Cluster& cluster, Repository& repository, const CreateOptions& options);
+
 /// From feature level 3 on, stores changes against the cluster's newest backup.
 /// Writes the manifest last. After a failure there is no new backup, and earlier ones are intact.
 Result<CreateReport> create_backup(Cluster& cluster, Repository& repository,

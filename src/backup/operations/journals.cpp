@@ -6,10 +6,6 @@
 
 #include <fmt/format.h>
 
-#include <fmt/ranges.h>
-#include <algorithm>
-#include <span>
-
 namespace ouro::backup {
 namespace {
 
@@ -94,15 +90,12 @@ Status check_no_restore(const ClusterInfo& now, std::uint64_t epoch) {
               "was interrupted, repeat its command, or undo it with: {}",
               *bucket,
               shell_command(with_operands({"ouro", "bucket", "convert", "--abort"}, {*bucket})))};
-    const std::size_t listed = std::min<std::size_t>(restore.buckets.size(), 5);
-    const std::size_t others = restore.buckets.size() - listed;
     return Error{
         ErrorCode::exists,
-        fmt::format("restore {0:016x} of bucket {1}{2} is unfinished, so no backup was made. Wait "
+        fmt::format("restore {0:016x} of bucket {1} is unfinished, so no backup was made. Wait "
                     "for it; if it was interrupted, repeat it, or abandon it with: ouro api DELETE "
                     "/v1/backup/restores/{0:016x}",
-                    restore.id, fmt::join(std::span(restore.buckets).first(listed), ", "),
-                    others == 0 ? "" : fmt::format(" and {} more", others))};
+                    restore.id, some_names(restore.buckets, 5))};
   }
   if (!now.last_restore || now.last_restore->epoch <= epoch) return {};
   return Error{
@@ -119,7 +112,8 @@ bool is_restored_after(const ClusterInfo& now, WallTime time) {
 }
 
 std::string journal_name_for(const ClusterInfo& cluster, const RestoreOptions& options) {
-  const std::string& name = options.table.empty() ? options.rename : options.table;
+  std::string name = options.table.empty() ? options.rename : options.table;
+  if (options.at) name += fmt::format("@{}", *options.at);
   return journal_name(cluster.identity(), options.buckets, name, options.prefix);
 }
 

@@ -1,5 +1,6 @@
 #include "backup/operations/prune.hpp"
 
+#include "backup/log/log_catalog.hpp"
 #include "backup/operations/catalog.hpp"
 #include "backup/operations/cluster_time.hpp"
 #include "backup/operations/create.hpp"
@@ -152,6 +153,7 @@ Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& op
   const auto expired = backups_to_delete(repository, *catalog, options);
   if (!expired) return expired.error();
   PruneReport report{*expired};
+  std::vector<Summary> kept;
   std::vector<Sha256Digest>& unused = inventory->chunks;
   for (const CatalogEntry& entry : *catalog) {
     if (std::ranges::count(report.deleted, entry.summary.id) > 0) continue;
@@ -160,11 +162,16 @@ Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& op
       return Error{index.error().code,
                    index.error().message +
                        "; nothing was deleted, because the chunks of that backup are unknown"};
+    kept.push_back(entry.summary);
     report.kept.push_back(entry.summary.id);
     spare_chunks(std::move(index->chunks), unused);
   }
   Result<std::vector<std::string>> names = spare_checkpoints(repository, *catalog, unused);
   if (!names) return names.error();
+  const Result<LogInventory> logs = repository.list_logs();
+  if (!logs) return logs.error();
+  const std::vector<std::string> log_objects = expired_log_objects(*logs, kept);
+  report.log_objects_deleted = log_objects.size();
   report.chunks_deleted = unused.size();
   report.dry_run = options.dry_run;
   if (options.dry_run) return report;
@@ -176,6 +183,9 @@ Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& op
   if (status)
     status = delete_objects(repository, unused.size(), options.workers,
                             [&](std::size_t i) { return chunk_name(unused[i]); });
+  if (status && !log_objects.empty())
+    status = delete_objects(repository, log_objects.size(), options.workers,
+                            [&](std::size_t i) { return log_objects[i]; });
   if (!status) return status.error();
   report.deleted.insert(report.deleted.begin(), deleted_early->begin(), deleted_early->end());
   return report;

@@ -1,4 +1,4 @@
-// Deletes old backups and the chunks that only they used.
+// Deletes old backups and the chunks and log objects that only they used.
 #pragma once
 
 #include "backup/operations/catalog.hpp"
@@ -30,6 +30,7 @@ struct PruneReport {
   std::vector<std::string> kept{};
   std::size_t chunks_deleted = 0;
   bool dry_run = false;
+  std::size_t log_objects_deleted = 0;
 };
 
 /// Needs no key. Deletes manifests before chunks, so that an interruption leaves no damaged backup.

@@ -1,5 +1,6 @@
 #include "backup/operations/restore.hpp"
 
+#include "backup/log/point_in_time.hpp"
 #include "backup/operations/bucket_regions.hpp"
 #include "backup/operations/bucket_types.hpp"
 #include "backup/operations/cluster_time.hpp"
@@ -92,7 +93,7 @@ class RestoreRun {
     if (!options_.backup.empty()) id = find_backup(ids, options_.backup);
     if (!id) return id.error();
     if (Status resumed = try_to_resume(ids, *id); !resumed || report_.resumed) return resumed;
-    if (id->empty()) {
+    if (id->empty() && !options_.at) {
       const Result<DefaultBackup> latest = default_backup(repository_, info_);
       if (!latest) return latest.error();
       doubt_ = latest->doubt;
@@ -101,18 +102,19 @@ class RestoreRun {
       id = latest->id;
     }
     journal_ = {*id};
-    return open_backup(*id);
+    return open_backup(journal_);
   }
 
   Status try_to_resume(const std::vector<std::string>& ids, const std::string& wanted) {
     const Result<std::string> object = repository_.get(journal_object());
     if (!object) return is_unusable(object.error()) ? Status() : object.error();
-    const Result<RestoreJournal> journal = open_journal(*object);
+    Result<RestoreJournal> journal = open_journal(*object);
     if (!journal || !is_recent(*journal, info_.time) ||
         std::ranges::count(ids, journal->backup) == 0 ||
         (!wanted.empty() && wanted != journal->backup))
       return {};
-    if (Status opened = open_backup(journal->backup); !opened) return opened;
+    if (Status opened = open_backup(*journal); !opened)
+      return options_.at && opened.error().code == ErrorCode::not_found ? Status() : opened;
     const Result<std::vector<BucketState>> states = targets(false);
     if (!states) return states.error();
     if (generations_of(*states) != journal->generations) return {};
@@ -155,9 +157,12 @@ class RestoreRun {
         {key_, info_.feature_level, options_.workers, [this] { return cluster_time(); }});
   }
 
-  Status open_backup(const std::string& id) {
-    Result<Manifest> manifest = read_selection(repository_, id, options_);
+  Status open_backup(RestoreJournal& journal) {
+    Result<Manifest> manifest = options_.at
+                                    ? point_.emplace(repository_, options_).open(info_, journal)
+                                    : read_selection(repository_, journal.backup, options_);
     if (!manifest) return manifest.error();
+    if (point_) report_.points = point_->points();
     manifest_ = *std::move(manifest);
     if (options_.first_region)
       for (BucketBackup& bucket : manifest_.buckets)
@@ -463,7 +468,8 @@ class RestoreRun {
         return set;
     if (!writable_ || !report_.problems.empty()) return {};
     discard_journal(repository_, journal_object());
-    if (options_.buckets.empty() && options_.prefix.empty() && options_.rename.empty())
+    if (options_.buckets.empty() && options_.prefix.empty() && options_.rename.empty() &&
+        !options_.at)
       discard_journals(repository_, info_.identity(), journal_.backup);
     return {};
   }
@@ -477,6 +483,7 @@ class RestoreRun {
   Duration began_{};
   bool writable_ = false;
   AccessImport access_;
+  std::optional<PointInTime> point_;
   Manifest manifest_;  // with the selected buckets only
   const MasterKey* key_ = nullptr;
   std::string doubt_;  // see DefaultBackup

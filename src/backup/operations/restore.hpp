@@ -2,11 +2,14 @@
 #pragma once
 
 #include "backup/cluster.hpp"
+#include "backup/log/scratch.hpp"
 #include "backup/repository.hpp"
 
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +32,17 @@ struct RestoreOptions {
   bool first_region = false;
   /// Only this table, with its definition, in place of `prefix`. `rename` then renames the table.
   std::string table{};
+  /// Restore to this time, or to latest_time, from the log of a follower. `backup` is then the
+  /// base.
+  std::optional<WallTime> at{};
+  std::function<Result<std::unique_ptr<Scratch>>()> make_scratch{};  ///< Required with `at`.
+};
+
+/// The time to which a bucket was restored.
+struct RestoredPoint {
+  std::string bucket{};  ///< Its name in the log.
+  WallTime time = 0;
+  WallTime complete_to = 0;  ///< Earlier in an eventual bucket, which may lack later writes.
 };
 
 /// Numbers of items, by the name of their table.
@@ -44,6 +58,8 @@ struct RestoreReport {
   std::vector<std::string> problems{};
   /// The items that this run left out because the backup does not define their table, by bucket.
   std::map<std::string, ItemCounts> skipped{};
+  std::vector<RestoredPoint> points{};  ///< With RestoreOptions::at.
+  std::uint64_t existing = 0;           ///< Keys that restore_missing() has left as they are.
 };
 
 /// Continues an interrupted restore of the same selection into the same cluster, if the buckets

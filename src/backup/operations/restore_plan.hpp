@@ -107,6 +107,8 @@ struct RestoreJournal {
   bool into_empty = false;                   ///< The restore needed no permission to replace keys.
   /// Random; makes all attempts to write a counter count once. 0 if there are no counters.
   std::uint64_t restore_id = 0;
+  /// In a restore to a time: the end of the log when it began, which pins its times and bases.
+  std::uint64_t log_sequence = 0;
 };
 
 /// RestoreJournal::generations of these buckets.

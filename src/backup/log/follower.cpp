@@ -1,0 +1,318 @@
+#include "backup/log/follower.hpp"
+
+#include "backup/log/intervals.hpp"
+#include "backup/log/log_catalog.hpp"
+#include "backup/operations/catalog.hpp"
+#include "backup/operations/parallel.hpp"
+#include "base/feature.hpp"
+#include "runtime/time_text.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+#include <mutex>
+#include <utility>
+
+namespace ouro::backup {
+namespace {
+
+/// As many as a cluster accepts in a report.
+constexpr std::size_t followed_buckets_max = 1000;
+/// Each report is a change of the cluster's metadata.
+constexpr Duration follower_report_interval = std::chrono::minutes(1);
+
+void begin_successor(LogObject& object) {
+  ++object.sequence;
+  object.predecessor = object.hash;
+  std::erase_if(object.buckets, [](const auto& entry) {
+    return !entry.second.followed && entry.second.intervals.empty();
+  });
+  for (auto& [name, log] : object.buckets) {
+    log.points.clear();
+    log.definitions.clear();
+    std::string().swap(log.changes);  // frees its memory
+  }
+}
+
+}  // namespace
+
+Status Follower::open() {
+  const Result<ClusterInfo> info = with_retries(environment_, [&] { return cluster_.info(); });
+  if (!info) return info.error();
+  info_ = *info;
+  Status status = require(info_.feature_level, Feature::continuous_backup, "a continuous backup");
+  if (status) status = check_encryption(cluster_, repository_, options_.base);
+  if (status) status = repository_.lock().acquire_as_follower(info_.founding);
+  if (!status) return status;
+  Result<LogInventory> logs = repository_.list_logs();
+  if (!logs) return logs.error();
+  const std::vector<std::uint64_t>& sequences = (*logs)[info_.founding];
+  Result<LogObject> head = read_log_head(repository_, info_.founding, sequences);
+  if (!head) return head.error();
+  const Result<std::vector<CatalogEntry>> catalog = read_catalog(repository_, nullptr);
+  if (!catalog) return catalog.error();
+  // If the end of the log is lost, its numbers are not used again: a backup may refer to them.
+  std::uint64_t used = sequences.empty() ? 0 : sequences.back();
+  for (const CatalogEntry& entry : *catalog)
+    if (entry.summary.founding == info_.founding) used = std::max(used, entry.summary.log_sequence);
+  next_ = *std::move(head);
+  if (next_.sequence != used) {
+    environment_.notify(
+        "warning: the end of the log is lost, so all buckets need a new base backup");
+    for (auto& [name, log] : next_.buckets) end_intervals(log);
+    next_.sequence = used;
+    next_.hash = {};
+  }
+  begin_successor(next_);
+  return {};
+}
+
+Result<bool> Follower::poll() {
+  const Result<ClusterInfo> info = cluster_.info();
+  if (!info || !info->may_be(info_)) {
+    // The cluster may be lost, and these changes with it.
+    if (const Status written = flush(); !written) return written.error();
+    if (info) return Error{ErrorCode::stale_epoch, "the cluster was replaced"};
+    if (!is_transient(info.error())) return info.error();
+    warn(cluster_warning_, "cannot reach the cluster: " + info.error().message);
+    return false;
+  }
+  if (!std::exchange(cluster_warning_, {}).empty())
+    environment_.notify("the cluster responds again");
+  info_ = *info;
+  note_buckets();
+  if (const Status found = find_bases(); !found) return found.error();
+  Result<bool> more = read_buckets();
+  if (!more) return more;
+  if (urgent_) report_at_ = {};
+  if (std::exchange(urgent_, false) || environment_.elapsed() >= flush_at_)
+    if (const Status written = flush(); !written) return written.error();
+  if (!dirty_ && environment_.elapsed() >= report_at_) report();
+  return more;
+}
+
+Status Follower::flush() {
+  if (!dirty_) return {};
+  const std::string object = seal_log_object(next_, repository_.active_key(), environment_);
+  Status written = repository_.put(log_object_name(next_.founding, next_.sequence), object);
+  if (!written) return written;
+  next_.hash = sha256(object);
+  begin_successor(next_);
+  buffered_ = 0;
+  dirty_ = false;
+  // Half a poll early, or the poll that ends the interval would often just miss it.
+  flush_at_ = environment_.elapsed() + options_.interval -
+              std::min(options_.interval, follower_poll_interval) / 2;
+  return {};
+}
+
+std::uint64_t Follower::wanted_base() const {
+  std::uint64_t position = 0;
+  for (const auto& [name, progress] : progress_) {
+    const BucketLog& log = next_.buckets.at(name);
+    if (!log.cursor.empty() && progress.bases.empty() &&
+        std::ranges::none_of(log.intervals, &LogInterval::open))
+      position = std::max(position, log.started);
+  }
+  return position;
+}
+
+// A node that is behind may not list a bucket, so only the loss of its cursor ends its intervals.
+void Follower::note_buckets() {
+  for (auto& [name, log] : next_.buckets) {
+    if (!log.followed) continue;
+    log.followed = !log.cursor.empty() || std::ranges::binary_search(info_.history_buckets, name);
+    if (log.followed) {
+      progress_.try_emplace(name, Progress{info_.time});
+      continue;
+    }
+    environment_.notify("bucket " + name + " is no longer followed");
+    progress_.erase(name);
+    dirty_ = urgent_ = true;
+  }
+  for (const std::string& name : info_.history_buckets) {
+    if (progress_.contains(name)) continue;
+    if (progress_.size() >= followed_buckets_max || next_.buckets.size() >= log_buckets_max) {
+      warn(limit_warning_, fmt::format("bucket {} and later ones are not followed: the limit is {} "
+                                       "buckets, and {} with the dropped ones",
+                                       name, followed_buckets_max, log_buckets_max));
+      break;
+    }
+    progress_[name].waiting_since = info_.time;
+    next_.buckets.try_emplace(name, BucketLog{.since = info_.time}).first->second.followed = true;
+  }
+}
+
+Status Follower::find_bases() {
+  if (wanted_base() == 0 && environment_.elapsed() < search_at_) return {};
+  search_at_ = environment_.elapsed() + options_.interval;
+  const Result<std::vector<std::string>> ids = repository_.backup_ids();
+  if (!ids) return ids.error();
+  keep_intervals_of(next_, *ids);
+  for (const std::string& id : *ids) {
+    if (examined_.contains(id)) continue;
+    Status examined = examine_backup(id);
+    if (!examined && !is_unusable(examined.error())) return examined;
+    if (!examined)
+      environment_.notify("warning: the log cannot build on a backup: " + examined.error().message);
+  }
+  examined_ = std::set<std::string>(ids->begin(), ids->end());
+  return {};
+}
+
+// A backup is a base of the buckets whose cursors were in the log before it began.
+Status Follower::examine_backup(const std::string& id) {
+  const Result<ManifestIndex> index = repository_.read_index(manifest_name(id));
+  if (!index) return index.error();
+  const Summary& backup = index->summary;
+  if (backup.founding != next_.founding || backup.log_sequence == 0) return {};
+  const Result<Manifest> manifest = repository_.read_manifest(manifest_name(id));
+  if (!manifest) return manifest.error();
+  for (const BucketBackup& bucket : manifest->buckets) {
+    const auto progress = progress_.find(bucket.info.name);
+    if (progress == progress_.end()) continue;
+    const BucketLog& log = next_.buckets.at(bucket.info.name);
+    if (!log.cursor.empty() && log.started <= backup.log_sequence &&
+        log.generation == bucket.info.generation &&
+        std::ranges::count(log.intervals, id, &LogInterval::base) == 0)
+      progress->second.bases.push_back({id, backup.log_sequence + 1, 0, backup.finished});
+  }
+  return {};
+}
+
+Result<bool> Follower::read_buckets() {
+  std::vector<std::string> names;
+  names.reserve(progress_.size());
+  for (const auto& [name, progress] : progress_) names.push_back(name);
+  std::mutex mutex;  // a read uses only fields of its own bucket that flush() leaves alone
+  bool more = false;
+  Status written;
+  const Status read =
+      run_parallel(names.size(), options_.base.workers, [&](std::size_t i, const auto&) -> Status {
+        std::unique_lock lock(mutex);
+        const BucketLog& log = next_.buckets.at(names[i]);
+        lock.unlock();
+        const Result<Reading> reading = read_bucket(names[i], log);
+        lock.lock();
+        if (!written) return written;
+        if (environment_.interrupted()) return interruption();
+        if (!reading) {
+          reject(names[i], reading.error());
+          return {};
+        }
+        accept(names[i], *reading);
+        more = more || reading->page.more;
+        const std::size_t entries = std::max(log.points.size(), log.definitions.size());
+        if (buffered_ >= options_.object_bytes || entries == log_entries_max) written = flush();
+        return written;
+      });
+  if (!read) return read.error();
+  return more;
+}
+
+Result<Follower::Reading> Follower::read_bucket(const std::string& name,
+                                                const BucketLog& log) const {
+  const Progress& progress = progress_.at(name);
+  BucketGeneration bucket{name, log.generation};
+  Reading reading;
+  if (log.cursor.empty()) {
+    const Result<BucketState> state = cluster_.bucket(name, false);
+    if (!state) return state.error();
+    bucket.generation = state->info.generation;
+    reading.definition = state->info;
+  }
+  // The next read then proves that the cursor has outlasted the backups.
+  if (!progress.bases.empty()) {
+    const Result<ChangePage> now = cluster_.changes(bucket, "now");
+    if (!now) return now.error();
+    reading.base_clock = now->clock;
+  }
+  Result<ChangePage> page = cluster_.changes(bucket, log.cursor.empty() ? "now" : log.cursor);
+  if (!page) return page.error();
+  reading.page = *std::move(page);
+  const Duration read_at = environment_.elapsed();
+  // After the changes, so that it has the tables to which they belong.
+  if (reading.page.epoch != progress.epoch) {
+    const Result<BucketState> state = cluster_.bucket(name, false);
+    if (!state) return state.error();
+    if (state->info.generation == bucket.generation) reading.definition = state->info;
+  }
+  reading.definition_time =
+      reading.page.time +
+      static_cast<WallTime>((environment_.elapsed() - read_at) / std::chrono::microseconds(1));
+  return reading;
+}
+
+void Follower::accept(const std::string& name, const Reading& reading) {
+  BucketLog& log = next_.buckets.at(name);
+  Progress& progress = progress_.at(name);
+  if (!std::exchange(progress.warning, {}).empty())
+    environment_.notify("bucket " + name + " can be read again");
+  if (log.cursor.empty()) {
+    log.generation = reading.definition->generation;
+    log.strong = reading.definition->strong;
+    log.started = next_.sequence;
+    urgent_ = true;
+  }
+  if (reading.definition) {
+    const std::string bytes = encode_definition(*reading.definition);
+    if (std::exchange(progress.definition, bytes) != bytes) {
+      log.definitions.push_back({reading.definition_time, bytes});
+      buffered_ += bytes.size();
+    }
+    progress.epoch = reading.page.epoch;
+  }
+  for (LogInterval& base : std::exchange(progress.bases, {})) {
+    base.from = std::max(base.from, reading.base_clock);
+    add_interval(log, std::move(base));
+  }
+  if (append_page(log, reading.page, next_.sequence)) {
+    environment_.notify(fmt::format("bucket {} is restorable from {}", name,
+                                    rfc3339(restorable_ranges(log.intervals).back().from)));
+    urgent_ = true;
+  }
+  buffered_ += reading.page.changes.size();
+  dirty_ = true;
+}
+
+void Follower::reject(const std::string& name, const Error& error) {
+  BucketLog& log = next_.buckets.at(name);
+  if (error.code != ErrorCode::stale_epoch || log.cursor.empty()) {
+    warn(progress_.at(name).warning,
+         "cannot read the changes of bucket " + name + ": " + error.message);
+    return;
+  }
+  environment_.notify("warning: the restorable interval of bucket " + name +
+                      " ends: " + error.message);
+  end_intervals(log);
+  progress_.at(name) = Progress{info_.time};
+  // No object may have changes from both sides of a gap.
+  dirty_ = urgent_ = true;
+}
+
+void Follower::report() {
+  std::vector<FollowedRange> ranges;
+  for (const auto& [name, progress] : progress_) {
+    const BucketLog& log = next_.buckets.at(name);
+    std::vector<LogInterval> open;
+    std::ranges::copy_if(log.intervals, std::back_inserter(open), &LogInterval::open);
+    const std::vector<TimeRange> times = restorable_ranges(open);
+    const TimeRange newest = times.empty() ? TimeRange{0, progress.waiting_since} : times.back();
+    ranges.push_back({{name, log.generation}, newest.from, newest.to});
+  }
+  const Status sent = cluster_.report_follower(options_.destination, ranges);
+  report_at_ = environment_.elapsed() + follower_report_interval;
+  if (sent)
+    report_warning_.clear();
+  else
+    warn(report_warning_,
+         "the cluster's monitoring may not show this follower: " + sent.error().message);
+}
+
+void Follower::warn(std::string& last, const std::string& message) {
+  if (std::exchange(last, message) != message && !environment_.interrupted())
+    environment_.notify("warning: " + message);
+}
+
+}  // namespace ouro::backup

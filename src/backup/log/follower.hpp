@@ -1,0 +1,93 @@
+// Copies the changes of the buckets that set `history` into the log at a destination.
+#pragma once
+
+#include "backup/cluster.hpp"
+#include "backup/operations/create.hpp"
+#include "backup/repository.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ouro::backup {
+
+struct FollowOptions {
+  Duration interval = std::chrono::seconds(10);      ///< Between two log objects.
+  std::size_t object_bytes = std::size_t{32} << 20;  ///< So many changes are written earlier.
+  std::string destination{};                         ///< As the cluster shows it.
+  CreateOptions base{};                              ///< Its workers also read the changes.
+  std::function<void(const Summary&)> on_base{};     ///< Called after each base backup, if set.
+};
+
+/// All its lasting state is in the newest log object, so after an error it is replaced by a new
+/// one. It takes no backups itself, but adopts each that appears at the destination as a base.
+/// For one thread; borrows its arguments.
+class Follower {
+ public:
+  Follower(Cluster& cluster, Repository& repository, const FollowOptions& options)
+      : cluster_(cluster),
+        repository_(repository),
+        environment_(repository.environment()),
+        options_(options),
+        release_(repository) {}
+
+  /// Takes the lock, and continues the cluster's log. Error exists if another follower runs.
+  Status open();
+  /// Reads a page of each bucket, and writes an object if one is due. True if it should be called
+  /// again at once. A cluster or bucket that is unavailable causes only a warning.
+  Result<bool> poll();
+  /// Writes what was read since the last object.
+  Status flush();
+  /// The log position that a new backup must have to serve all buckets; 0 if none needs one.
+  std::uint64_t wanted_base() const;
+
+ private:
+  /// What need not outlast this object.
+  struct Progress {
+    WallTime waiting_since = 0;  // for its first interval
+    std::uint64_t epoch = 0;     // at which `definition` was read
+    std::string definition{};
+    std::vector<LogInterval> bases{};  // not adopted yet
+    std::string warning{};
+  };
+  struct Reading {
+    ChangePage page{};
+    std::optional<BucketInfo> definition{};
+    WallTime definition_time = 0;
+    WallTime base_clock = 0;  // no change in Progress::bases has a higher stamp
+  };
+
+  void note_buckets();
+  Status find_bases();
+  Status examine_backup(const std::string& id);
+  Result<bool> read_buckets();
+  Result<Reading> read_bucket(const std::string& name, const BucketLog& log) const;
+  void accept(const std::string& name, const Reading& reading);
+  void reject(const std::string& name, const Error& error);
+  void report();
+  /// Says a lasting problem once. `last` is what was said about the same subject.
+  void warn(std::string& last, const std::string& message);
+
+  Cluster& cluster_;
+  Repository& repository_;
+  Environment& environment_;
+  const FollowOptions& options_;
+  const LockRelease release_;
+  ClusterInfo info_;
+  LogObject next_;                            // the object that is being filled
+  std::map<std::string, Progress> progress_;  // of the followed buckets
+  std::set<std::string> examined_;            // backups
+  std::size_t buffered_ = 0;                  // bytes in `next_`
+  bool dirty_ = false;                        // `next_` differs from its predecessor
+  bool urgent_ = false;                       // it is written at the end of this poll
+  Duration flush_at_{}, search_at_{}, report_at_{};
+  std::string cluster_warning_, limit_warning_, report_warning_;
+};
+
+}  // namespace ouro::backup

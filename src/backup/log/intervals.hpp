@@ -1,0 +1,49 @@
+// Which times a log can restore, and from which backup. Pure code.
+#pragma once
+
+#include "backup/format/log_object.hpp"
+#include "runtime/backup_changes.hpp"
+
+#include <cstdint>
+#include <limits>
+#include <string>
+#include <vector>
+
+namespace ouro::backup {
+
+/// Stands for the newest restorable time of each bucket.
+constexpr WallTime latest_time = std::numeric_limits<WallTime>::max();
+/// An eventual bucket has no restorable time between rounds that are further apart than this.
+constexpr WallTime round_distance_max = 30'000'000;
+
+/// Adds an interval that can begin at `interval.from`. At the limit, the oldest is forgotten.
+void add_interval(BucketLog& log, LogInterval interval);
+/// Appends the page that follows the bucket's cursor to object `sequence`, and extends the open
+/// intervals. True if one has got its first restorable time.
+bool append_page(BucketLog& log, const ChangePage& page, std::uint64_t sequence);
+/// Gives up the cursor. The intervals stay as they are for good.
+void end_intervals(BucketLog& log);
+/// Forgets the intervals whose bases are not among these backups.
+void keep_intervals_of(LogObject& head, const std::vector<std::string>& backups);
+
+/// Both ends are included, and are whole milliseconds, so they can be printed and typed.
+struct TimeRange {
+  WallTime from = 0;
+  WallTime to = 0;
+
+  bool operator==(const TimeRange&) const = default;
+};
+/// The union of the intervals, in order.
+std::vector<TimeRange> restorable_ranges(const std::vector<LogInterval>& intervals);
+
+struct BucketReplay {
+  std::string bucket{};
+  WallTime time = 0;
+  LogInterval interval{};
+};
+/// How to restore the buckets `names` to `time`, in name order. Without names: the buckets that
+/// were followed then. Error not_found, which names the nearest restorable times.
+Result<std::vector<BucketReplay>> plan_replay(const LogObject& head,
+                                              const std::vector<std::string>& names, WallTime time);
+
+}  // namespace ouro::backup

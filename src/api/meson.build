@@ -124,6 +124,7 @@ api_units = {
     'backup/conversion_json.cpp',
     'backup/conversion_route.cpp',
     'backup/fenced_requests.cpp',
+    'backup/follower_routes.cpp',
     'backup/ordinary_records.cpp',
     'backup/restore_check_route.cpp',
     'backup/restore_conflicts.cpp',

@@ -363,7 +363,8 @@ class HttpCluster final : public Cluster {
                          .sends_timeout = false,
                          .timeout = cluster_request_timeout,
                          .cancelled = interrupted_};
-    if (target.starts_with("/v1/backup/changes/")) request.timeout = changes_request_timeout;
+    const bool follows = target.starts_with("/v1/backup/changes/");
+    if (follows) request.timeout = changes_request_timeout;
     request.headers.emplace_back(backup_format_header, std::to_string(backup_format_max));
     if (!body.empty()) request.headers.emplace_back("Content-Type", content_type);
     Result<client::Answer> answer = sender_(request);
@@ -371,6 +372,8 @@ class HttpCluster final : public Cluster {
     if (!answer && answer.error().code == ErrorCode::corruption)  // not a damaged backup
       return Error{ErrorCode::io, answer.error().message};
     if (!answer) return answer.error();
+    // A cursor that the cluster does not recognize is as lost as one that is too old.
+    if (follows && answer->status == 400) return Error{ErrorCode::stale_epoch, answer->detail};
     if (!answer->ok()) return error_of(*answer);
     return std::move(answer->body);
   }

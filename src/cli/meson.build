@@ -72,6 +72,7 @@ cli_units = {
     'backup/destination.cpp',
     'backup/last_backup.cpp',
     'backup/process_environment.cpp',
+    'backup/scratch_database.cpp',
     'demo/demo.cpp',
     'demo/demo_load.cpp',
     'demo/demo_plan.cpp',

@@ -16,6 +16,8 @@
 #include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/access_rules.hpp"
 #include "cluster/state/edit_basis.hpp"
+#include "cluster/state/follower.hpp"
+#include "runtime/backup_changes.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/admin.hpp"
 
@@ -60,11 +62,22 @@ std::vector<std::string> risks_of(const Services& with, const auto& change) {
                            [&with](NodeId node) { return with.reachable(node); });
 }
 
+/// A bucket's history goes with its keys, so a follower first gets the time to read the end of it.
+Task<void> await_follower(const Call& call) {
+  const Services& with = call.services;
+  const auto state = with.administration.state();
+  if (cluster::followed_bucket(*state, call.name.bucket) != nullptr &&
+      cluster::seconds_since(state->follower->reported_us, with.clock.wall()) <=
+          cluster::follower_lag_max)
+    co_await sleep_until(with.clock, with.clock.now() + 2 * follower_poll_interval);
+}
+
 /// All keys go at one moment; the bucket works on as it did.
 Task<HttpResponse> truncate_bucket(Call call) {
   cluster::CommandBody command = cluster::TruncateBucket{call.name.bucket};
   const std::vector<std::string> risks = risks_of(call.services, command);
   if (auto response = warnings_response(call, risks)) co_return *std::move(response);
+  co_await await_follower(call);
   const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
   if (!applied) co_return problem_with_bucket(applied.error(), call.asked);
   co_return with_warnings(new_response(204, call.asked), risks);
@@ -361,6 +374,7 @@ Task<HttpResponse> delete_bucket(Call call) {
   cluster::BucketEdit edit{cluster::BucketEdit::Kind::drop, call.name.bucket};
   const std::vector<std::string> risks = risks_of(call.services, edit);
   if (auto response = warnings_response(call, risks)) co_return *std::move(response);
+  co_await await_follower(call);
   const Status dropped = co_await edit_bucket(call, std::move(edit));
   if (!dropped) co_return problem_with_bucket(dropped.error(), call.asked);
   co_return with_warnings(new_response(204, call.asked), risks);

@@ -79,6 +79,11 @@ std::string backup_info_json(const cluster::State& state, const cluster::View& v
                                     {"time_us", last.wall_us}};
   }
   if (state.last_backup) document["last_backup"] = last_backup_json(*state.last_backup, now);
+  if (state.follower) document["follower"] = follower_json(*state.follower, now);
+  for (const auto& [name, bucket] : state.buckets)
+    if (!bucket.dropped && bucket.properties.history_seconds != 0 &&
+        cluster::converted_through(state, name) == nullptr)
+      document["history_buckets"].push_back(name);
   return dump_json(document);
 }
 
@@ -214,6 +219,36 @@ Checked<cluster::BackupRecord> parse_last_backup(std::string_view body, WallTime
   if (backup.id.empty()) reader.fail(R"("id" must not be empty)");
   if (auto problem = reader.problem()) return *std::move(problem);
   return backup;
+}
+
+Checked<cluster::FollowerRecord> parse_follower_report(std::string_view body, WallTime now) {
+  cluster::FollowerRecord follower{.reported_us = now};
+  const auto take = [&follower](const std::string&, nlohmann::json item) {
+    JsonReader bucket(std::move(item));
+    if (follower.buckets.size() == cluster::StateLimits::followed_buckets)
+      bucket.fail("at most " + std::to_string(follower.buckets.size()) +
+                  " buckets can be reported");
+    follower.buckets[bucket.text("name")] = {
+        bucket.number("generation"), bucket.number("earliest_us"), bucket.number("latest_us")};
+    return bucket.problem();
+  };
+  JsonReader reader(body, take);
+  reader.objects("buckets");
+  follower.destination = reader.text("destination");
+  if (auto problem = reader.problem()) return *std::move(problem);
+  for (auto& [name, bucket] : follower.buckets) {
+    bucket.earliest_us = std::min(bucket.earliest_us, now);
+    bucket.latest_us = std::min(bucket.latest_us, now);
+  }
+  return follower;
+}
+
+std::string restored_json(std::size_t records, const UnwrittenKeys& unwritten, bool only_missing) {
+  Json document{{"restored", records - unwritten.existing - unwritten.duplicates},
+                {"expired", unwritten.expired}};
+  if (only_missing)
+    document.update(Json{{"existing", unwritten.existing}, {"duplicates", unwritten.duplicates}});
+  return dump_json(document);
 }
 
 Checked<TableRestoreStep> parse_table_restore(std::string_view body, const std::string& name) {

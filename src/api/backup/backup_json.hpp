@@ -56,6 +56,12 @@ Checked<cluster::BeginRestore> parse_restore_locks(std::string_view body);
 /// The body of PUT /v1/backup/last. Times after `now` become `now`. Problem: bad_body.
 Checked<cluster::BackupRecord> parse_last_backup(std::string_view body, WallTime now);
 
+/// The body of PUT /v1/backup/last/follower. Problem: bad_body.
+Checked<cluster::FollowerRecord> parse_follower_report(std::string_view body, WallTime now);
+
+/// The response to POST /v1/backup/records/{bucket}. `records` does not count the expired ones.
+std::string restored_json(std::size_t records, const UnwrittenKeys& unwritten, bool only_missing);
+
 struct TableRestoreStep {
   cluster::TableDefinition table{};
   bool loaded = false;  ///< Its items are written.

@@ -39,6 +39,7 @@ struct BackupQuery {
   bool repeated = false;
   bool append = false;
   bool remove = false;
+  bool missing = false;
   bool empty = false;
   bool leased = false;
   bool snapshot = true;
@@ -80,7 +81,7 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
     const bool is_token = name == "first" || name == "last";
     const bool is_flag = name == "repeated" || name == "append" || name == "remove" ||
                          name == "empty" || name == "leased" || name == "pending" ||
-                         name == "snapshot";
+                         name == "snapshot" || name == "missing";
     const auto parsed = parse_integer<std::uint64_t>(text, is_token ? 16 : 10);
     if (!parsed || (is_flag && *parsed > 1)) {
       const char* const wanted = is_flag ? " must be 0 or 1" : " must be a number";
@@ -91,6 +92,7 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
     if (name == "repeated") query.repeated = number == 1;
     if (name == "append") query.append = number == 1;
     if (name == "remove") query.remove = number == 1;
+    if (name == "missing") query.missing = number == 1;
     if (name == "empty") query.empty = number == 1;
     if (name == "leased") query.leased = number == 1;
     if (name == "snapshot") query.snapshot = number == 1;
@@ -123,11 +125,6 @@ std::optional<Problem> problem_with_time(const Services& with) {
                   "new time is right");
   problem.retryable = true;
   return problem;
-}
-
-std::optional<Problem> problem_with_transfer(const Services& with, const kv::RangeRead& range) {
-  if (std::optional<Problem> problem = problem_with_time(with)) return problem;
-  return problem_with_generation(with, range);
 }
 
 /// Checked after a read, because replicas tell a node of the locks that it has missed.
@@ -164,19 +161,6 @@ Task<Checked<RecordPage>> read_bucket_page(const Services& with, const BackupQue
       is_table_bucket(with, range.bucket))
     return read_with_schema(with, range);
   return read_strong(with, range, query.leased, query.snapshot);
-}
-
-ReadDemand record_page_demand(const Call& call) {
-  return {ReadDemand::Kind::backup, call.name.bucket, 1, kv::value_size_max, kv::value_size_max};
-}
-
-HttpResponse record_page_response(const Call& call, const RecordPage& page, Reservation& memory) {
-  HttpResponse response = new_response(200, call.asked);
-  response.set("Content-Type", "application/octet-stream");
-  set_body(response, call.asked, SharedBytes(encode_record_page(page)));
-  memory.hold(response.body.size());
-  call.unsent.count(response, call.asked);
-  return response;
 }
 
 bool is_storable(const RecordValue& value) {
@@ -273,6 +257,24 @@ HttpResponse no_backups(const Call& call) {
 
 }  // namespace
 
+std::optional<Problem> problem_with_transfer(const Services& with, const kv::RangeRead& range) {
+  if (std::optional<Problem> problem = problem_with_time(with)) return problem;
+  return problem_with_generation(with, range);
+}
+
+ReadDemand record_page_demand(const Call& call) {
+  return {ReadDemand::Kind::backup, call.name.bucket, 1, kv::value_size_max, kv::value_size_max};
+}
+
+HttpResponse record_page_response(const Call& call, std::string page, Reservation& memory) {
+  HttpResponse response = new_response(200, call.asked);
+  response.set("Content-Type", "application/octet-stream");
+  set_body(response, call.asked, SharedBytes(std::move(page)));
+  memory.hold(response.body.size());
+  call.unsent.count(response, call.asked);
+  return response;
+}
+
 std::optional<Problem> problem_with_lock(const Services& with, const RestoreBatch& batch,
                                          std::optional<std::string_view> key) {
   if (batch.lock == 0) return std::nullopt;
@@ -358,7 +360,7 @@ Task<HttpResponse> get_backup_records(Call call) {
   if (!outdated) outdated = problem_with_transfer(with, query->range);
   if (outdated) co_return problem_response(*outdated, call.asked);
   if (!page) co_return problem_response(page.error(), call.asked);
-  co_return record_page_response(call, *page, memory);
+  co_return record_page_response(call, encode_record_page(*page), memory);
 }
 
 Task<HttpResponse> post_backup_scan(Call call) {
@@ -384,7 +386,7 @@ Task<HttpResponse> post_backup_scan(Call call) {
   if (const auto problem = problem_with_time(with))
     co_return problem_response(*problem, call.asked);
   if (!page) co_return problem_response(page.error(), call.asked);
-  co_return record_page_response(call, *page, memory);
+  co_return record_page_response(call, encode_record_page(*page), memory);
 }
 
 Task<HttpResponse> post_backup_records(Call call) {
@@ -393,6 +395,8 @@ Task<HttpResponse> post_backup_records(Call call) {
   if (!query) co_return problem_response(query.error(), call.asked);
   if (query->remove && query->append)
     co_return problem_response(bad_parameter("remove cannot be combined with append"), call.asked);
+  if (query->missing && (query->remove || query->append))
+    co_return problem_response(bad_parameter("missing excludes remove and append"), call.asked);
   RestoreBatch batch{
       call.name.bucket,  std::move(call.request.body), {},           query->repeated, query->append,
       with.clock.wall(), query->range.deadline,        query->remove};
@@ -406,6 +410,8 @@ Task<HttpResponse> post_backup_records(Call call) {
   if (with.metadata.view()->has_regions()) batch.scope = cluster::Scope::each;
   const Checked<std::size_t> expired = read_restore_body(batch);
   if (!expired) co_return problem_response(expired.error(), call.asked);
+  UnwrittenKeys unwritten{*expired};
+  if (query->missing) batch.only_missing = &unwritten;
   problem = problem_with_locks(with, batch);
   if (!problem && is_table_bucket(with, batch.bucket))
     problem = co_await problem_with_schema(with, batch);
@@ -419,8 +425,8 @@ Task<HttpResponse> post_backup_records(Call call) {
   if (auto lost = problem_with_locks(with, batch)) problem = std::move(lost);
   if (auto changed = problem_with_transfer(with, query->range)) problem = std::move(changed);
   if (!problem)
-    co_return json_response(call.asked, "{\"restored\":" + std::to_string(batch.records.size()) +
-                                            ",\"expired\":" + std::to_string(*expired) + "}\n");
+    co_return json_response(call.asked,
+                            restored_json(batch.records.size(), unwritten, query->missing));
   // Other keys may be written. This also keeps a client from resending it without `repeated`.
   problem->indeterminate = problem->indeterminate || problem->retryable;
   co_return problem_response(*problem, call.asked);

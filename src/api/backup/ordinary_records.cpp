@@ -43,8 +43,11 @@ Task<void> write_values(const Services& with, const RestoreBatch& batch, const B
   const kv::KeyName name{batch.bucket, std::string(record.key)};
   std::string context = kv::context_token(kv::place(with.metadata.view(), name), kv::DotSet());
   if (!batch.append) {
-    kv::Get get{name, std::nullopt, batch.deadline, std::nullopt, batch.scope, batch.lock != 0};
-    const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
+    const kv::Outcome<kv::Found> found = co_await read_restored_key(with, batch, record.key);
+    if (found && batch.only_missing != nullptr && !found->values.empty()) {
+      ++batch.only_missing->existing;
+      co_return;
+    }
     if (found) context = found->context;
     if (!found) problem = problem_of(found.error());
   }
@@ -75,8 +78,7 @@ Task<void> remove_values(const Services& with, const RestoreBatch& batch,
                          const BackupRecord& record, std::optional<Problem>& problem) {
   if (problem) co_return;
   const kv::KeyName name{batch.bucket, std::string(record.key)};
-  kv::Get get{name, std::nullopt, batch.deadline, std::nullopt, batch.scope, batch.lock != 0};
-  const kv::Outcome<kv::Found> found = co_await with.coordinator.get(std::move(get));
+  const kv::Outcome<kv::Found> found = co_await read_restored_key(with, batch, record.key);
   if (!found) {
     problem = problem_of(found.error());
     co_return;
@@ -92,6 +94,24 @@ Task<void> remove_values(const Services& with, const RestoreBatch& batch,
 
 }  // namespace
 
+Task<kv::Outcome<kv::Found>> read_restored_key(const Services& with, const RestoreBatch& batch,
+                                               std::string_view key) {
+  kv::Get get{{batch.bucket, std::string(key)},
+              std::nullopt,
+              batch.deadline,
+              std::nullopt,
+              batch.scope,
+              batch.lock != 0};
+  // Neither a fallback node nor a single replica proves that a key is missing.
+  if (batch.only_missing != nullptr) {
+    get.pr = cluster::quorum_majority;
+    const auto view = with.metadata.view();
+    const cluster::BucketProperties& bucket = view->bucket(batch.bucket);
+    if (2 * bucket.r <= bucket.n) get.r = cluster::quorum_majority;
+  }
+  return with.coordinator.get(std::move(get));
+}
+
 Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBatch& batch) {
   const Services& with = call.services;
   // New keys with one value, which is nearly all, share messages and disk syncs.
@@ -99,7 +119,8 @@ Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBat
   std::vector<const BackupRecord*> together, alone;
   for (const BackupRecord& record : batch.records) {
     const bool plain = !batch.repeated && !batch.append && !batch.remove &&
-                       record.values.size() == 1 && with.together != nullptr;
+                       batch.only_missing == nullptr && record.values.size() == 1 &&
+                       with.together != nullptr;
     (plain ? together : alone).push_back(&record);
     if (plain) writes.emplace_back(restoring_put(with, batch, record.key, record.values.front()));
   }

@@ -1,6 +1,7 @@
 // What the backup routes do with the records of ordinary, typed and strong buckets.
 #pragma once
 
+#include "api/http/reservation.hpp"
 #include "api/http/route.hpp"
 #include "base/quorum_counts.hpp"
 #include "runtime/backup_records.hpp"
@@ -30,6 +31,8 @@ struct RestoreBatch {
   std::optional<cluster::Scope> scope{};
   std::uint64_t lock = 0;  ///< The restore that claims to have locked the keys. 0: none.
   bool strict = false;     ///< A majority of the primaries must have each value on disk.
+  /// Unless null, keys that exist stay as they are, and are counted here.
+  UnwrittenKeys* only_missing = nullptr;
 
   void set_terms(kv::Put& put) const {
     put.deadline = deadline;
@@ -49,6 +52,17 @@ struct RestoreBatch {
     return value.expires == 0 ? 0 : std::min((value.expires - now - 1) / second + 1, longest);
   }
 };
+
+/// Why records of that generation of the bucket cannot be read or written now.
+std::optional<Problem> problem_with_transfer(const Services& with, const kv::RangeRead& range);
+
+ReadDemand record_page_demand(const Call& call);
+/// `memory` was granted for that demand.
+HttpResponse record_page_response(const Call& call, std::string page, Reservation& memory);
+
+/// Reads a key of an eventual bucket that the batch is about to change.
+Task<kv::Outcome<kv::Found>> read_restored_key(const Services& with, const RestoreBatch& batch,
+                                               std::string_view key);
 
 /// Why the batch may not change the key now. A lock can be lost while a request runs, so this is
 /// checked again before each write that is sent later.

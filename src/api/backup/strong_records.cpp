@@ -92,6 +92,29 @@ Task<void> execute_restoring(const Services& with, const RestoreBatch& batch, st
   if (!result) problem = transfer_problem(result.error());
 }
 
+/// Executes a put unless its key exists.
+Task<void> create_missing(const Services& with, const RestoreBatch& batch, strong::Operation put,
+                          std::optional<Problem>& problem) {
+  if (problem) co_return;
+  strong::Txn txn;
+  txn.compare.push_back({.key = put.key, .exists = false});
+  txn.then.push_back(std::move(put));
+  txn.restores = true;
+  strong::Target target{batch.bucket, batch.deadline};
+  target.tables = tables_written_by(*with.metadata.view(), batch.bucket, txn);
+  // The token of a transaction belongs to no table, and only a restore may write it directly.
+  if (target.tables.empty() &&
+      with.metadata.view()->bucket(batch.bucket).type == cluster::BucketType::dynamodb)
+    target.restoring = true;
+  const auto result = co_await with.strong->execute(std::move(target), std::move(txn));
+  if (result)
+    batch.only_missing->existing += result->succeeded ? 0 : 1;
+  else if (result.error().code == strong::FailureCode::unique_violation)
+    ++batch.only_missing->duplicates;
+  else
+    problem = transfer_problem(result.error());
+}
+
 }  // namespace
 
 Task<std::optional<Problem>> restore_strong(const Call& call, const RestoreBatch& batch) {
@@ -103,8 +126,14 @@ Task<std::optional<Problem>> restore_strong(const Call& call, const RestoreBatch
   std::vector<strong::Txn> transactions = restoring_transactions(*with.metadata.view(), batch);
   std::vector<Task<void>> operations;
   operations.reserve(transactions.size());
-  for (strong::Txn& txn : transactions)
-    operations.push_back(execute_restoring(with, batch, std::move(txn), problem));
+  for (strong::Txn& txn : transactions) {
+    if (batch.only_missing == nullptr) {
+      operations.push_back(execute_restoring(with, batch, std::move(txn), problem));
+      continue;
+    }
+    for (strong::Operation& put : txn.then)
+      operations.push_back(create_missing(with, batch, std::move(put), problem));
+  }
   const kv::Outcome<void> ran = co_await with.batcher.run(std::move(operations));
   if (!ran) co_return problem_of(ran.error());
   co_return problem;

@@ -55,6 +55,11 @@ Task<HttpResponse> delete_restore(Call call);
 Task<HttpResponse> put_last_backup(Call call);
 Task<HttpResponse> delete_last_backup(Call call);
 
+// backup/follower_routes.cpp
+Task<HttpResponse> get_backup_changes(Call call);
+Task<HttpResponse> put_follower_report(Call call);
+Task<HttpResponse> delete_follower_report(Call call);
+
 // backup/conversion_route.cpp
 Task<HttpResponse> post_conversion_step(Call call);
 

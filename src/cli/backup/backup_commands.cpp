@@ -1,11 +1,15 @@
 #include "cli/backup/backup_commands.hpp"
 
 #include "backup/http_cluster.hpp"
+#include "backup/log/follow.hpp"
+#include "backup/operations/restore_missing.hpp"
 #include "cli/backup/backup_report.hpp"
 #include "cli/backup/destination.hpp"
 #include "cli/backup/last_backup.hpp"
 #include "cli/backup/process_environment.hpp"
+#include "cli/backup/scratch_database.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/interchange/timestamp.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
@@ -22,6 +26,7 @@
 
 #include <map>
 #include <optional>
+#include <type_traits>
 
 #include <filesystem>
 
@@ -35,6 +40,8 @@ struct BackupArguments {
   unsigned workers = 4;
   unsigned lock_ttl_seconds = 60;
   bool yes = false;
+  bool only_missing = false;
+  std::uint64_t interval_seconds = 10;
   const char* how_to_continue = "repeat the command to continue";
   backup::CreateOptions create;
   backup::RestoreOptions restore;
@@ -61,8 +68,11 @@ int run_on_destination(const BackupArguments& arguments, const Operation& operat
                                 std::chrono::seconds(arguments.lock_ttl_seconds));
   std::optional<decltype(operation(repository, process))> result;
   process.run(&repository.lock(), [&] { result.emplace(operation(repository, process)); });
-  return *result ? print_report(**result, arguments.reach.json)
-                 : print_backup_error(result->error(), arguments.how_to_continue);
+  if (!*result) return print_backup_error(result->error(), arguments.how_to_continue);
+  if constexpr (std::is_same_v<decltype(operation(repository, process)), Status>)
+    return done;
+  else
+    return print_report(**result, arguments.reach.json);
 }
 
 int tell_cluster_error(const Error& error) {
@@ -70,6 +80,12 @@ int tell_cluster_error(const Error& error) {
   say_error(error.message,
             "pass the token of a user with the verb backup: --token-file or OURO_TOKEN");
   return denied;
+}
+
+Status check_active_key(const BackupArguments& arguments, const backup::Repository& repository) {
+  if (!arguments.key_file.empty() && repository.active_key() == nullptr)
+    return Error{ErrorCode::invalid_argument, "the key file has no key for encrypting"};
+  return {};
 }
 
 int run_backup_create(BackupArguments& arguments) {
@@ -81,8 +97,8 @@ int run_backup_create(BackupArguments& arguments) {
   const int code = run_on_destination(
       arguments,
       [&](backup::Repository& repository, ProcessEnvironment&) -> Result<backup::CreateReport> {
-        if (!arguments.key_file.empty() && repository.active_key() == nullptr)
-          return Error{ErrorCode::invalid_argument, "the key file has no key for encrypting"};
+        if (const Status keyed = check_active_key(arguments, repository); !keyed)
+          return keyed.error();
         auto report = backup::create_backup(**cluster, repository, arguments.create);
         if (report) created = report->summary;
         return report;
@@ -91,6 +107,54 @@ int run_backup_create(BackupArguments& arguments) {
   if (created && created->missed_regions.empty())
     record_last_backup(arguments.reach, *created, arguments.destination.destination);
   return code;
+}
+
+int run_backup_follow(BackupArguments& arguments) {
+  const auto cluster = backup_cluster(arguments.reach);
+  if (!cluster) return tell_cluster_error(cluster.error());
+  const std::string& destination = arguments.destination.destination;
+  backup::FollowOptions options{.interval = std::chrono::seconds(arguments.interval_seconds),
+                                .destination = recorded_destination(destination),
+                                .base = arguments.create};
+  options.base.workers = arguments.workers;
+  options.on_base = [&](const backup::Summary& base) {
+    if (base.missed_regions.empty()) record_last_backup(arguments.reach, base, destination);
+  };
+  return run_on_destination(arguments, [&](backup::Repository& repository, ProcessEnvironment&) {
+    const Status keyed = check_active_key(arguments, repository);
+    return keyed ? backup::follow_changes(**cluster, repository, options) : keyed;
+  });
+}
+
+Result<BackupListing> list_destination(backup::Repository& repository,
+                                       ProcessEnvironment& /*process*/) {
+  Result<std::vector<backup::CatalogEntry>> catalog = backup::list_backups(repository);
+  if (!catalog) return catalog.error();
+  std::vector<std::string> complete;
+  for (const backup::CatalogEntry& entry : *catalog)
+    if (entry.complete()) complete.push_back(entry.summary.id);
+  auto ranges = backup::list_ranges(repository, complete);
+  if (!ranges) return ranges.error();
+  return BackupListing{*std::move(catalog), *std::move(ranges)};
+}
+
+Result<BackupVerification> verify_destination(backup::Repository& repository,
+                                              const BackupArguments& arguments) {
+  auto backups = backup::verify_backups(repository, arguments.restore.backup, arguments.workers);
+  if (!backups) return backups.error();
+  std::vector<backup::Summary> bases;
+  for (const backup::VerifiedBackup& each : *backups) bases.push_back(each.summary);
+  auto logs = backup::verify_logs(repository, bases, arguments.workers);
+  if (!logs) return logs.error();
+  return BackupVerification{*std::move(backups), *std::move(logs)};
+}
+
+/// The value of --at. A time without an offset would be hours off for most users.
+std::optional<WallTime> parse_restore_time(const std::string& text) {
+  if (text == "latest") return backup::latest_time;
+  const std::optional<Timestamp> time = parse_timestamp(text);
+  if (!time || !time->has_offset || time->unix_ms < 0) return std::nullopt;
+  return static_cast<WallTime>(time->unix_ms) * 1000;
 }
 
 int run_backup_restore(BackupArguments& arguments) {
@@ -118,6 +182,8 @@ int run_backup_restore(BackupArguments& arguments) {
                   process.confirm(fmt::format("Delete {} of {} and restore the backup's?", keys,
                                               fmt::join(buckets, ", "))));
         };
+        options.make_scratch = [&process] { return open_scratch_database(process); };
+        if (arguments.only_missing) return backup::restore_missing(**cluster, repository, options);
         return backup::restore_backup(**cluster, repository, options);
       });
 }
@@ -159,11 +225,11 @@ CLI::App& add_backup_command(CLI::App& group, BackupArguments& arguments, const 
     command.add_option(name, value, help)->type_name(type);
   };
   add("--key-file", arguments.key_file, "FILE",
-      word == "list" || word == "prune"
-          ? "Accepted, but this command needs no key"
-          : "The backup's encryption key, from ouro encryption keygen");
+      word == "prune" ? "Accepted, but this command needs no key"
+                      : "The backup's encryption key, from ouro encryption keygen");
   add_s3_options(command, where);
-  command.add_flag("--json", arguments.reach.json, "Print the result as JSON");
+  if (word != "follow")
+    command.add_flag("--json", arguments.reach.json, "Print the result as JSON");
   if (word == "list") return command;
   command.add_option("--parallel", arguments.workers, "Number of parallel transfers")
       ->check(CLI::Range(1, 64))
@@ -176,16 +242,14 @@ CLI::App& add_backup_command(CLI::App& group, BackupArguments& arguments, const 
   return command;
 }
 
-void add_backup_create(CLI::App& group, Chosen& chosen) {
-  const auto arguments = std::make_shared<BackupArguments>();
-  CLI::App& command =
-      add_backup_command(group, *arguments, "create",
-                         {"Back up all buckets, users and roles of a running cluster",
-                          "  ouro backup create /mnt/backups\n  ouro backup create "
-                          "s3://backups/prod --key-file backup.key"});
-  command.add_flag(
-      "--resume", arguments->create.resume,
-      "Skip the ranges that an interrupted backup finished; the backup dates from that run");
+CLI::AsNumberWithUnit backup_time_in_seconds() {
+  const std::map<std::string, std::uint64_t> units{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
+  // The unit is required and case-sensitive: 7 is not seven seconds, and 6M is not six minutes.
+  return CLI::AsNumberWithUnit(units, CLI::AsNumberWithUnit::UNIT_REQUIRED, "TIME");
+}
+
+/// Those of create that follow has too.
+void add_create_options(CLI::App& command, const std::shared_ptr<BackupArguments>& arguments) {
   command.add_flag("--allow-unencrypted", arguments->create.allow_unencrypted,
                    "Write an unencrypted backup of a cluster that encrypts at rest");
   command
@@ -196,7 +260,35 @@ void add_backup_create(CLI::App& group, Chosen& chosen) {
       ->check(CLI::IsMember({"each", "local"}))
       ->type_name("SCOPE");
   add_node(command, arguments->reach);
+}
+
+void add_backup_create(CLI::App& group, Chosen& chosen) {
+  const auto arguments = std::make_shared<BackupArguments>();
+  CLI::App& command =
+      add_backup_command(group, *arguments, "create",
+                         {"Back up all buckets, users and roles of a running cluster",
+                          "  ouro backup create /mnt/backups\n  ouro backup create "
+                          "s3://backups/prod --key-file backup.key"});
+  command.add_flag(
+      "--resume", arguments->create.resume,
+      "Skip the ranges that an interrupted backup finished; the backup dates from that run");
+  add_create_options(command, arguments);
   on_chosen(command, chosen, [arguments] { return run_backup_create(*arguments); });
+}
+
+void add_backup_follow(CLI::App& group, Chosen& chosen) {
+  const auto arguments = std::make_shared<BackupArguments>();
+  CLI::App& command =
+      add_backup_command(group, *arguments, "follow",
+                         {"Save every change of the buckets that set history, until stopped",
+                          "  ouro backup follow /mnt/backups"});
+  command
+      .add_option("--interval", arguments->interval_seconds,
+                  "Time between writes to the destination, 1s to 2m; 10s by default")
+      ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{120}))
+      ->transform(backup_time_in_seconds());
+  add_create_options(command, arguments);
+  on_chosen(command, chosen, [arguments] { return run_backup_follow(*arguments); });
 }
 
 void add_backup_restore(CLI::App& group, Chosen& chosen) {
@@ -232,6 +324,24 @@ void add_backup_restore(CLI::App& group, Chosen& chosen) {
   command.add_flag("--first-region", options.first_region,
                    "Store buckets in the first region if the cluster lacks one of their regions");
   command.add_flag("--yes", arguments->yes, "Replace the keys of buckets that are not empty");
+  command
+      .add_option_function<std::string>(
+          "--at",
+          [arguments](const std::string& text) {
+            arguments->restore.at = parse_restore_time(text);
+          },
+          "Restore the followed buckets to this time, or to the latest")
+      ->type_name("TIME")
+      ->check([](const std::string& text) {
+        return std::string(
+            parse_restore_time(text)
+                ? ""
+                : "must be latest, or a time with a UTC offset, such as 2027-01-05T14:03:00Z");
+      });
+  command
+      .add_flag("--only-missing", arguments->only_missing,
+                "Write only the keys that do not exist, and delete nothing")
+      ->excludes("--users");
   add_node(command, arguments->reach);
   on_chosen(command, chosen, [arguments] { return run_backup_restore(*arguments); });
 }
@@ -249,9 +359,7 @@ void add_backup_list(CLI::App& group, Chosen& chosen) {
     if (!place.empty() && place.find("://") == std::string::npos &&
         !std::filesystem::exists(place, error) && !error)
       return print_backup_error({ErrorCode::not_found, "there is no directory " + place});
-    return run_on_destination(*arguments, [](backup::Repository& repository, ProcessEnvironment&) {
-      return backup::list_backups(repository);
-    });
+    return run_on_destination(*arguments, list_destination);
   });
 }
 
@@ -267,7 +375,7 @@ void add_backup_verify(CLI::App& group, Chosen& chosen) {
       ->type_name("ID");
   on_chosen(command, chosen, [arguments] {
     return run_on_destination(*arguments, [&](backup::Repository& repository, ProcessEnvironment&) {
-      return backup::verify_backups(repository, arguments->restore.backup, arguments->workers);
+      return verify_destination(repository, *arguments);
     });
   });
 }
@@ -279,13 +387,11 @@ void add_backup_prune(CLI::App& group, Chosen& chosen) {
                                           "  ouro backup prune /mnt/backups --keep 7"});
   command.add_option("--keep", arguments->prune.keep, "Number of complete backups to keep")
       ->check(CLI::Range(1, 1'000'000));
-  const std::map<std::string, std::uint64_t> units{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
-  // The unit is required and case-sensitive: 7 is not seven seconds, and 6M is not six minutes.
   command
       .add_option("--keep-within", arguments->prune.keep_within_seconds,
                   "Also keep the backups within this time of the cluster's newest: 36h, 30d")
       ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{36'500} * 86'400))
-      ->transform(CLI::AsNumberWithUnit(units, CLI::AsNumberWithUnit::UNIT_REQUIRED, "TIME"));
+      ->transform(backup_time_in_seconds());
   command.add_flag("--dry-run", arguments->prune.dry_run, "Show what would be deleted");
   CLI::Option* const cluster = command.add_option_function<std::string>(
       "--cluster",
@@ -311,8 +417,8 @@ void add_backup(CLI::App& app, Chosen& chosen) {
       "  ouro backup restore /mnt/backups           restore the latest one\n"
       "  ouro backup prune /mnt/backups --keep 7    delete all but the newest seven");
   group.require_subcommand(1);
-  for (const auto add : {add_backup_create, add_backup_list, add_backup_verify, add_backup_restore,
-                         add_backup_prune})
+  for (const auto add : {add_backup_create, add_backup_follow, add_backup_list, add_backup_verify,
+                         add_backup_restore, add_backup_prune})
     add(group, chosen);
 }
 

@@ -77,11 +77,11 @@ int print_report(const backup::CreateReport& report, bool json) {
   return done;
 }
 
-int print_report(const std::vector<backup::CatalogEntry>& catalog, bool json) {
+int print_report(const BackupListing& listing, bool json) {
   Json backups = Json::array();
   std::vector<std::vector<std::string>> rows{
       {"ID", "CLUSTER", "FOUNDING", "BUCKETS", "KEYS", "SIZE", "KEY", "STATE"}};
-  for (const backup::CatalogEntry& entry : catalog) {
+  for (const backup::CatalogEntry& entry : listing.catalog) {
     const backup::Summary& summary = entry.summary;
     Json& item = backups.emplace_back(summary_json(summary));
     item.update(Json{{"complete", entry.complete()}, {"missing_chunks", entry.missing_chunks}});
@@ -92,19 +92,33 @@ int print_report(const std::vector<backup::CatalogEntry>& catalog, bool json) {
                     size_text(summary.bytes), key_id_text(summary.key), state_of(entry)});
     if (!entry.damage.empty()) std::fill(rows.back().begin() + 1, rows.back().end() - 1, "?");
   }
+  Json intervals = Json::array();
+  std::vector<std::vector<std::string>> times{{"BUCKET", "FOUNDING", "RESTORABLE FROM", "TO"}};
+  for (const auto& [founding, bucket, range] : listing.ranges) {
+    const std::string id = fmt::format("{:016x}", founding);
+    intervals.push_back(Json{{"bucket", bucket},
+                             {"founding", id},
+                             {"from", rfc3339(range.from)},
+                             {"to", rfc3339(range.to)},
+                             {"from_us", range.from},
+                             {"to_us", range.to}});
+    times.push_back({escaped(bucket), id, rfc3339(range.from), rfc3339(range.to)});
+  }
+  Json document{{"backups", std::move(backups)}};
+  if (!intervals.empty()) document["intervals"] = intervals;
   if (json)
-    print_backup_json(Json{{"backups", std::move(backups)}});
-  else if (catalog.empty())
+    print_backup_json(document);
+  else if (listing.catalog.empty())
     say("there is no backup at the destination");
   else
-    print_text(aligned(rows));
+    print_text(aligned(rows) + (intervals.empty() ? "" : "\n" + aligned(times)));
   return done;
 }
 
-int print_report(const std::vector<backup::VerifiedBackup>& backups, bool json) {
+int print_report(const BackupVerification& verified, bool json) {
   Json items = Json::array();
   std::size_t bad = 0, without_key = 0;
-  for (const auto& [summary, problems, lacks_key] : backups) {
+  for (const auto& [summary, problems, lacks_key] : verified.backups) {
     without_key += lacks_key ? 1 : 0;
     bad += problems.empty() ? 0 : 1;
     items.emplace_back(summary_json(summary))
@@ -115,9 +129,23 @@ int print_report(const std::vector<backup::VerifiedBackup>& backups, bool json) 
                                             : with_noun(problems.size(), "problem")));
     for (const std::string& problem : problems) print_text(fmt::format("  {}\n", escaped(problem)));
   }
-  if (json) print_backup_json(Json{{"backups", std::move(items)}});
-  if (bad == 0) return done;
+  const backup::VerifiedLogs& logs = verified.logs;
+  if (json) {
+    print_backup_json(Json{{"backups", std::move(items)},
+                           {"log_objects", logs.objects},
+                           {"log_problems", logs.problems}});
+  } else if (logs.objects > 0) {
+    print_text(fmt::format("log: {}\n", logs.problems.empty()
+                                            ? "ok, " + with_noun(logs.objects, "object")
+                                            : with_noun(logs.problems.size(), "problem")));
+    for (const std::string& problem : logs.problems)
+      print_text(fmt::format("  {}\n", escaped(problem)));
+  }
   std::fflush(stdout);
+  if (!logs.problems.empty())
+    say_error("the log failed verification",
+              "take a new backup; the times after it do not depend on earlier log objects");
+  if (bad == 0) return logs.problems.empty() ? done : failed;
   say_error(with_noun(bad, "backup") + " failed verification",
             bad == without_key ? "they were not read; pass the key file that each was made with, "
                                  "and select it with --backup"
@@ -136,18 +164,33 @@ int print_report(const backup::RestoreReport& report, bool json) {
           with_noun(items, "item"), table, bucket));
     }
   }
+  Json points = Json::array();
+  for (const auto& [bucket, time, complete_to] : report.points) {
+    points.push_back(Json{{"bucket", bucket},
+                          {"time", rfc3339(time)},
+                          {"time_us", time},
+                          {"complete_to", rfc3339(complete_to)}});
+    if (!json)
+      print_text(fmt::format(
+          "bucket {} as of {}{}\n", escaped(bucket), rfc3339(time),
+          complete_to >= time ? "" : "; it may lack writes after " + rfc3339(complete_to)));
+  }
   if (json)
     print_backup_json(Json{{"backup", summary_json(report.backup)},
                            {"buckets", report.buckets},
                            {"keys", report.keys},
                            {"expired", report.expired},
+                           {"existing", report.existing},
+                           {"points", points},
                            {"skipped", skipped},
                            {"resumed", report.resumed},
                            {"problems", report.problems}});
   else
     print_text(
-        fmt::format("restored {} into {} from backup {}{}{}\n", with_noun(report.keys, "key"),
+        fmt::format("restored {} into {} from backup {}{}{}{}{}\n", with_noun(report.keys, "key"),
                     with_noun(report.buckets.size(), "bucket"), report.backup.id,
+                    points.empty() ? "" : " and the log",
+                    report.existing == 0 ? "" : fmt::format("; {} existed", report.existing),
                     report.resumed ? "; the interrupted run had restored the others" : "",
                     report.expired == 0 ? "" : fmt::format("; {} had expired", report.expired)));
   if (report.problems.empty()) return done;
@@ -165,11 +208,14 @@ int print_report(const backup::PruneReport& report, bool json) {
     print_backup_json(Json{{"deleted", report.deleted},
                            {"kept", report.kept},
                            {"chunks_deleted", report.chunks_deleted},
+                           {"log_objects_deleted", report.log_objects_deleted},
                            {"dry_run", report.dry_run}});
     return done;
   }
   const char* const verb = report.dry_run ? "would delete" : "deleted";
   for (const std::string& id : report.deleted) print_text(fmt::format("{} backup {}\n", verb, id));
+  if (report.log_objects_deleted > 0)
+    print_text(fmt::format("{} {}\n", verb, with_noun(report.log_objects_deleted, "log object")));
   print_text(fmt::format(
       "{} {} and {}; {} kept\n", verb, with_noun(report.deleted.size(), "backup"),
       with_noun(report.chunks_deleted, "chunk"), with_noun(report.kept.size(), "backup")));

@@ -1,6 +1,7 @@
 // Prints the results of `ouro backup`, as text or as JSON. Each function returns the exit code.
 #pragma once
 
+#include "backup/log/log_catalog.hpp"
 #include "backup/operations/catalog.hpp"
 #include "backup/operations/create.hpp"
 #include "backup/operations/prune.hpp"
@@ -11,9 +12,19 @@
 
 namespace ouro::cli {
 
+struct BackupListing {
+  std::vector<backup::CatalogEntry> catalog{};
+  std::vector<backup::RestorableRange> ranges{};
+};
+
+struct BackupVerification {
+  std::vector<backup::VerifiedBackup> backups{};
+  backup::VerifiedLogs logs{};
+};
+
 int print_report(const backup::CreateReport& report, bool json);
-int print_report(const std::vector<backup::CatalogEntry>& catalog, bool json);
-int print_report(const std::vector<backup::VerifiedBackup>& backups, bool json);
+int print_report(const BackupListing& listing, bool json);
+int print_report(const BackupVerification& verified, bool json);
 int print_report(const backup::RestoreReport& report, bool json);
 int print_report(const backup::PruneReport& report, bool json);
 

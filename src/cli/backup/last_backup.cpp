@@ -13,10 +13,8 @@
 #include <system_error>
 
 namespace ouro::cli {
-namespace {
 
-/// Printable UTF-8 within the metadata's limit. An S3 URL with credentials cannot be opened, and
-/// the S3 options are left out.
+// An S3 URL with credentials cannot be opened, and the S3 options are left out.
 std::string recorded_destination(const std::string& destination) {
   std::error_code error;
   const std::filesystem::path path = std::filesystem::absolute(destination, error);
@@ -29,8 +27,6 @@ std::string recorded_destination(const std::string& destination) {
   text.resize(end);
   return text.append(ellipsis);
 }
-
-}  // namespace
 
 void record_last_backup(const Reach& reach, const backup::Summary& summary,
                         const std::string& destination) {

@@ -8,6 +8,9 @@
 
 namespace ouro::cli {
 
+/// The command's argument as printable UTF-8 within the metadata's limit.
+std::string recorded_destination(const std::string& destination);
+
 /// `destination` is the command's argument. The backup is valid without the record, so a failure
 /// is only a warning on standard error. A node of a release without the route causes none.
 void record_last_backup(const Reach& reach, const backup::Summary& summary,

@@ -120,8 +120,14 @@ void look_at_balance(client::Client& client, const Reach& reach, const Json& ove
     findings.push_back({Grade::warning, found.what, found.fix});
 }
 
-/// A recent backup. An old one is in the cluster's advice.
+/// A recent backup, and a follower that keeps up. Otherwise they are in the cluster's advice.
 void look_at_backup(const Json& overview, Findings& findings) {
+  const Json follower = overview.value("follower", Json());
+  if (follower.is_object() && !has_advice(overview, "backup_follower_lags"))
+    findings.push_back(
+        {Grade::fine, fmt::format("the continuous backup to {} is at most {} behind",
+                                  escaped(follower.value("destination", "")),
+                                  duration_text(follower.value("lag_seconds", 0.0)))});
   const Json backup = overview.value("last_backup", Json());
   if (!backup.is_object() || has_advice(overview, "backup_old")) return;
   findings.push_back({Grade::fine, fmt::format("the last backup, to {}, finished {} ago",

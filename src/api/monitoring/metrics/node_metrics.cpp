@@ -1,6 +1,7 @@
 #include "api/http/region_names.hpp"
 #include "api/monitoring/metrics/metrics_parts.hpp"
 #include "api/monitoring/overview/arc_health.hpp"
+#include "cluster/state/follower.hpp"
 #include "cluster/swim/serving.hpp"
 
 #include <chrono>
@@ -66,6 +67,12 @@ void write_cluster(Exposition& out, const Instruments& instruments) {
   out.gauge("ouro_backup_last_success_timestamp_seconds",
             "When the cluster's last successful backup finished; absent if none is recorded.");
   if (state->last_backup) out.sample(number(state->last_backup->finished_us) / 1e6);
+  out.gauge(
+      "ouro_backup_follower_lag_seconds",
+      "Age of the slowest bucket's newest restorable time; absent if no follower has reported.");
+  if (state->follower)
+    out.sample(static_cast<double>(
+        cluster::follower_lag(*state->follower, instruments.clock.wall()).count()));
 
   if (liveness->members.size() > peers_max) return;
   out.gauge("ouro_peer_round_trip_seconds", "Median round-trip time of recent probes to a peer.");

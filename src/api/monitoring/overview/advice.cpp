@@ -6,6 +6,7 @@
 #include "api/monitoring/overview/redundancy_advice.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
+#include "cluster/state/follower.hpp"
 
 #include <fmt/format.h>
 
@@ -403,6 +404,12 @@ class Rules {
 
   // Only information, because the cluster is not degraded: scripts wait for the status "healthy".
   void backup() {
+    if (now_.follower && now_.follower->age > cluster::follower_lag_max)
+      say(Severity::info, "backup_follower_lags",
+          fmt::format("the continuous backup to {} is {} behind: start its follower or read its "
+                      "log, or clear the report with ouro api DELETE /v1/backup/last/follower",
+                      now_.follower->destination, words(now_.follower->age)),
+          "ouro backup follow DEST");
     if (!now_.last_backup || now_.last_backup->age <= backup_old) return;
     say(Severity::info, "backup_old",
         fmt::format(

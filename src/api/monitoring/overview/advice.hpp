@@ -123,6 +123,7 @@ struct Situation {
   cluster::UnmetQuorums unreachable_quorums{};  ///< Larger than the number that are up.
   std::vector<BrokenLink> broken_links{};       ///< Each pair once.
   std::optional<LastBackup> last_backup{};
+  std::optional<LastBackup> follower{};  ///< Its age is the lag.
   RegionSituation regions{};
   std::vector<ShardOutage> shard_outages{};
   std::map<std::string, std::vector<std::string>> restores{};  ///< Locked buckets, by restore.

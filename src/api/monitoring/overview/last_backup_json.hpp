@@ -1,18 +1,17 @@
-// The record of the last successful backup, as /v1/backup and /v1/overview show it.
+// The records of the last backup and of the follower, as /v1/backup and /v1/overview show them.
 #pragma once
 
 #include "api/http/json_parts.hpp"
 #include "api/http/text.hpp"
-#include "cluster/state/state.hpp"
+#include "cluster/state/follower.hpp"
 
-#include <algorithm>
 #include <chrono>
 
 namespace ouro::api {
 
 /// The time since the backup finished; zero if another node's clock dated it after `now`.
 inline std::chrono::seconds backup_age(const cluster::BackupRecord& backup, WallTime now) {
-  return std::chrono::seconds((now - std::min(now, backup.finished_us)) / 1'000'000);
+  return cluster::seconds_since(backup.finished_us, now);
 }
 
 inline Json last_backup_json(const cluster::BackupRecord& backup, WallTime now) {
@@ -23,6 +22,21 @@ inline Json last_backup_json(const cluster::BackupRecord& backup, WallTime now) 
           {"age_seconds", backup_age(backup, now).count()},
           {"keys", backup.keys},
           {"bytes", backup.bytes}};
+}
+
+inline Json follower_json(const cluster::FollowerRecord& follower, WallTime now) {
+  Json buckets = Json::array();
+  for (const auto& [name, bucket] : follower.buckets) {
+    Json& item = buckets.emplace_back(Json{
+        {"name", name}, {"lag_seconds", cluster::seconds_since(bucket.latest_us, now).count()}});
+    if (bucket.earliest_us == 0) continue;
+    item["earliest"] = rfc3339(bucket.earliest_us);
+    item["latest"] = rfc3339(bucket.latest_us);
+  }
+  return {{"destination", follower.destination},
+          {"reported", rfc3339(follower.reported_us)},
+          {"lag_seconds", cluster::follower_lag(follower, now).count()},
+          {"buckets", buckets}};
 }
 
 }  // namespace ouro::api

@@ -116,6 +116,9 @@ class Overview {
     }
     if (const auto& backup = state.last_backup)
       now_.last_backup = LastBackup{backup->destination, backup_age(*backup, parts_.wall)};
+    if (const auto& follower = state.follower)
+      now_.follower =
+          LastBackup{follower->destination, cluster::follower_lag(*follower, parts_.wall)};
     now_.restores = buckets_by_restore(state);
     for (const auto& [bucket, conversion] : state.conversions) {
       now_.restores.erase(cluster::restore_name(conversion.lock));
@@ -149,6 +152,7 @@ class Overview {
     regions_.add_to(document);
     if (state.last_backup)
       document["last_backup"] = last_backup_json(*state.last_backup, parts_.wall);
+    if (state.follower) document["follower"] = follower_json(*state.follower, parts_.wall);
     return dump_json(document);
   }
 

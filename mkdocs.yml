@@ -117,6 +117,7 @@ nav:
           - reference/topology.md
           - reference/access-control.md
           - reference/backup.md
+          - reference/continuous-backup.md
       - General:
           - glossary.md
           - benchmarks.md

@@ -907,6 +907,25 @@ paths:
                         name: { type: string }
                         nodes: { type: integer, description: The number of its nodes that own data. }
                         nodes_down: { type: integer, description: How many of them this node cannot reach. }
+                  history_buckets: { type: array, items: { type: string }, description: "The buckets that set history, in name order; absent if there are none." }
+                  follower:
+                    type: object
+                    description: The last report of ouro backup follow; absent if there is none. GET /v1/overview has it too.
+                    required: [destination, reported, lag_seconds, buckets]
+                    properties:
+                      destination: { type: string }
+                      reported: { type: string, description: RFC 3339. }
+                      lag_seconds: { type: integer, description: "Of the slowest bucket. It includes the age of the report, which is sent once a minute." }
+                      buckets:
+                        type: array
+                        items:
+                          type: object
+                          required: [name, lag_seconds]
+                          properties:
+                            name: { type: string }
+                            earliest: { type: string, description: "The start of its newest restorable interval, in RFC 3339; absent until it has a base backup." }
+                            latest: { type: string, description: The end of that interval. }
+                            lag_seconds: { type: integer }
                   last_backup:
                     type: object
                     description: The last successful backup; absent if none is recorded. GET /v1/overview has it too.
@@ -1011,6 +1030,61 @@ paths:
       description: Its age is not monitored until another backup is recorded. No backup is deleted. Needs feature level 3.
       responses:
         "204": { description: No backup is recorded. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/last/follower:
+    put:
+      operationId: put_follower_report
+      tags: [backup]
+      summary: Record the progress of a continuous backup
+      description: Replaces the previous report. Needs feature level 6.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [destination, buckets]
+              properties:
+                destination: { type: string, description: "1 to 512 bytes, without control characters or credentials." }
+                buckets:
+                  type: array
+                  maxItems: 1000
+                  items:
+                    type: object
+                    required: [name, generation, earliest_us, latest_us]
+                    properties:
+                      name: { type: string }
+                      generation: { type: integer, minimum: 0 }
+                      earliest_us: { type: integer, minimum: 0, description: "The start of its newest restorable interval. 0: it has been waiting for a base backup since latest_us." }
+                      latest_us: { type: integer, minimum: 0, description: "The end of that interval. A time in the future is recorded as the present." }
+      responses:
+        "204": { description: The report is recorded. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: delete_follower_report
+      tags: [backup]
+      summary: Clear the report of the continuous backup
+      description: Its lag is not monitored until the next report. Needs feature level 6.
+      responses:
+        "204": { description: No report is recorded. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+  /v1/backup/changes/{bucket}:
+    parameters: [{ $ref: "#/components/parameters/bucket" }]
+    get:
+      operationId: get_backup_changes
+      tags: [backup]
+      summary: Read a page of a bucket's changes
+      description: >-
+        Returns when it has caught up, at about 4 MiB, or after three seconds. Fails with 410 if the bucket does not set history, or if
+        changes after the cursor are no longer kept.
+      parameters:
+        - { name: since, in: query, schema: { type: string, default: now }, description: "now, or the cursor of the previous page." }
+        - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
+      responses:
+        "200": { description: "A change page, as described in docs/formats/backups.md.", content: { application/octet-stream: {} } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/restores/{id}:
@@ -1260,6 +1334,7 @@ paths:
         - { name: repeated, in: query, schema: { enum: [0, 1] }, description: "1: read each key first, to replace what an earlier attempt wrote." }
         - { name: append, in: query, schema: { enum: [0, 1] }, description: "1: add the values as siblings, to restore a large key in parts. After an error, start again with its first part." }
         - { name: remove, in: query, schema: { enum: [0, 1] }, description: "1: delete the keys of the records, and ignore their values." }
+        - { name: missing, in: query, schema: { enum: [0, 1] }, description: "1: write only the keys that do not exist." }
         - { name: lock, in: query, schema: { type: string }, description: "The id of the restore that has locked the keys. Gives 409 restore_conflict if it no longer holds every key or, without records, any of the bucket. Without it, locked keys give 503 restoring." }
         - { name: restore, in: query, schema: { type: integer }, description: "A random 64-bit id, the same in all attempts of one restore. A counter is set once for each id. 0: none." }
       requestBody: { required: true, content: { application/octet-stream: {} }, description: "Up to 1,000 records and 50 MiB, as described in docs/formats.md." }
@@ -1274,6 +1349,8 @@ paths:
                 properties:
                   restored: { type: integer }
                   expired: { type: integer }
+                  existing: { type: integer, description: "With missing=1." }
+                  duplicates: { type: integer, description: "With missing=1: keys that a unique index has rejected." }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/scan:

@@ -320,6 +320,21 @@ tests:
               summary: The last successful backup is 8d 1h 0m 0s old
               fix: Check the backup job. If backups ended on purpose, run ouro api DELETE /v1/backup/last
 
+  - name: a continuous backup alerts after five minutes of lag
+    interval: 1m
+    input_series:
+      - {series: 'ouro_backup_restorable_timestamp_seconds{job="stopped",instance="n1"}', values: "0x10"}
+      - {series: 'ouro_backup_restorable_timestamp_seconds{job="running",instance="n1"}', values: "0+60x10"}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: OuroBackupFollowerLags}
+      - eval_time: 10m
+        alertname: OuroBackupFollowerLags
+        exp_alerts:
+          - exp_labels: {severity: warning, job: stopped}
+            exp_annotations:
+              summary: The continuous backup is 10m 0s behind
+              fix: Start ouro backup follow, or read its log. If it ended on purpose, run ouro api DELETE /v1/backup/last/follower
+
   - name: a bucket alerts before it reaches its quota
     interval: 1m
     input_series:

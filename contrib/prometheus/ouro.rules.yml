@@ -263,6 +263,13 @@ groups:
         annotations:
           summary: "The last successful backup is {{ $value | humanizeDuration }} old"
           fix: "Check the backup job. If backups ended on purpose, run ouro api DELETE /v1/backup/last"
+      - alert: OuroBackupFollowerLags
+        expr: time() - max by (job) (ouro_backup_restorable_timestamp_seconds) > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The continuous backup is {{ $value | humanizeDuration }} behind"
+          fix: "Start ouro backup follow, or read its log. If it ended on purpose, run ouro api DELETE /v1/backup/last/follower"
 
   - name: ouro-autopilot
     rules:

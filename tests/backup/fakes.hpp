@@ -1,4 +1,4 @@
-// An in-memory destination and cluster with injectable faults, for one thread.
+// An in-memory cluster with injectable faults, for one thread.
 #pragma once
 
 #include "backup/operations/catalog.hpp"
@@ -9,6 +9,7 @@
 #include "backup/operations/verify.hpp"
 #include "base/check.hpp"
 #include "base/hash.hpp"
+#include "tests/backup/fake_destination.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -20,89 +21,7 @@
 
 namespace ouro::backup {
 
-/// Virtual time, and a hook before and after each step of the store and the cluster.
-struct FakeEnvironment final : Environment {
-  std::uint64_t next() override { return random.next(); }
-  Duration elapsed() override { return now; }
-  void wait(Duration time) override {
-    now += time;
-    if (on_wait) on_wait();
-  }
-  bool interrupted() override { return false; }
-  void notify(const std::string& message) override { notices += message + "\n"; }
-  void progress(const char*, std::uint64_t, std::uint64_t) override {}
-
-  WallTime wall() const override { return true_time() - clock_behind; }
-  WallTime true_time() const {
-    return 1'800'000'000'000'000 + static_cast<WallTime>(now.count() / 1000);
-  }
-  /// An error before a step keeps it from happening, and one after it hides that it happened.
-  template <class Step>
-  auto step(const std::string& what, const Step& carry_out) -> decltype(carry_out()) {
-    if (const Status before = fault(what); !before) return before.error();
-    auto result = carry_out();
-    if (const Status after = fault("after " + what); !after) return after.error();
-    return result;
-  }
-
-  SeededRandom random{1};
-  Duration now{};
-  WallTime clock_behind = 0;
-  std::string notices;
-  std::function<void()> on_wait;
-  std::function<Status(const std::string&)> fault = [](const std::string&) { return Status(); };
-};
-
-struct MemoryStore final : ObjectStore {
-  struct Object {
-    std::string bytes;
-    WallTime modified = 0;
-  };
-
-  explicit MemoryStore(FakeEnvironment& its) : environment(its) {}
-
-  Result<std::string> get(const std::string& name) override {
-    return environment.step("get " + name, [&]() -> Result<std::string> {
-      if (!objects.contains(name)) return Error{ErrorCode::not_found, name};
-      return objects[name].bytes;
-    });
-  }
-  Status put(const std::string& name, const std::string& bytes) override {
-    return environment.step("put " + name, [&] {
-      objects[name] = {bytes, environment.true_time()};
-      return Status();
-    });
-  }
-  Status remove(const std::string& name) override {
-    return environment.step("remove " + name, [&] {
-      objects.erase(name);
-      return Status();
-    });
-  }
-  Result<ObjectListing> list(const std::string& folder, const std::string& next) override {
-    return environment.step("list " + folder, [&]() -> Result<ObjectListing> {
-      ObjectListing page;
-      for (auto at = objects.lower_bound(std::max(folder, next));
-           at != objects.end() && at->first.starts_with(folder) && page.next.empty(); ++at) {
-        if (page.objects.size() == 10) page.next = at->first;
-        if (page.next.empty()) page.objects.push_back({at->first, at->second.modified});
-      }
-      return page;
-    });
-  }
-
-  std::vector<std::string> names(const std::string& prefix) const {
-    std::vector<std::string> found;
-    for (const auto& [name, object] : objects)
-      if (name.starts_with(prefix)) found.push_back(name);
-    return found;
-  }
-
-  FakeEnvironment& environment;
-  std::map<std::string, Object> objects;
-};
-
-struct MemoryCluster final : Cluster {
+struct MemoryCluster : Cluster {
   struct Bucket {
     std::map<std::uint64_t, std::string> records{};  ///< By token.
     std::string properties{};                        ///< Empty: not configured.
@@ -378,6 +297,20 @@ struct MemoryCluster final : Cluster {
       return std::uint64_t{0};
     });
   }
+  Result<UnwrittenKeys> write_missing(const RecordBatch& batch) override {
+    UnwrittenKeys unwritten;
+    for (RecordIterator each(batch.records); each.next();)
+      if (!buckets[batch.bucket].records.emplace(hash64(each.record().key), each.encoded()).second)
+        ++unwritten.existing;
+    return unwritten;
+  }
+  Result<ChangePage> changes(const BucketGeneration&, const std::string&) override {
+    return Error{ErrorCode::stale_epoch, "the bucket does not set history"};
+  }
+  Status report_follower(const std::string&, std::span<const FollowedRange> ranges) override {
+    followed.assign(ranges.begin(), ranges.end());
+    return {};
+  }
 
   FakeEnvironment& environment;
   std::uint64_t id;
@@ -396,6 +329,7 @@ struct MemoryCluster final : Cluster {
   std::map<std::string, std::set<std::uint64_t>> restore_ids;  ///< Of each bucket's writes.
   std::map<std::string, std::uint64_t> locks;  ///< The restore that has locked each bucket.
   std::optional<LastRestore> last_restore;
+  std::vector<FollowedRange> followed;
   std::uint64_t epoch = 1;
   std::uint64_t era = 0;
   std::string access = "{}";

@@ -3,6 +3,7 @@ suites += {'backup': [
     'aws_config_test.cpp',
     'chain_test.cpp',
     'convert_checks_test.cpp',
+    'follow_test.cpp',
     'format_test.cpp',
     'history_test.cpp',
     'indexes_test.cpp',

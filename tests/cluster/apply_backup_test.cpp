@@ -1,4 +1,5 @@
 // The record of the last successful backup.
+#include "cluster/state/follower.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
 #include <string>
@@ -49,6 +50,22 @@ TEST_CASE("a malformed backup record is rejected without quoting it") {
   }
   record.backup.id.pop_back();
   CHECK(done(state, record).changed);
+}
+
+TEST_CASE("the report of a follower is kept in snapshots, and counts only for its generation") {
+  State state = founded_at(6, 3);
+  const std::uint64_t generation = bucket(state, "b").generation;
+  const FollowerRecord report{
+      "/d", 9'000'000, {{"b", {generation, 1, 7'000'000}}, {"c", {generation + 1, 0, 4'000'000}}}};
+  done(state, RecordFollower{report});
+  CHECK(decode_state(encode_state(state))->follower == report);
+  CHECK(followed_bucket(state, "b") != nullptr);
+  CHECK(followed_bucket(state, "c") == nullptr);
+  CHECK(follower_lag(report, 10'000'000).count() == 6);
+  refused(state, RecordFollower{FollowerRecord{"s3://key:secret@b"}});
+  refused(state, RecordFollower{FollowerRecord{"/d", 1, {{"b", {1, 3, 2}}}}});
+  done(state, RecordFollower());
+  CHECK_FALSE(state.follower.has_value());
 }
 
 }  // namespace

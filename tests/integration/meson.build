@@ -70,6 +70,7 @@ other_tests = [
   'key_report',
   'key_update',
   'last_backup',
+  'continuous_backup',
   'metrics',
   'notify',
   'online_backup',

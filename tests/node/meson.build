@@ -74,6 +74,7 @@ suites += {'node': [
     'founding_test.cpp',
     'rebuild_sim_test.cpp',
     'convert_sim_test.cpp',
+    'follow_sim_test.cpp',
     'restore_faults.cpp',
     'restore_sim_test.cpp',
     'restore_test.cpp',

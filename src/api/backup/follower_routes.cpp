@@ -6,7 +6,6 @@
 #include "api/data/change_source.hpp"
 #include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
-#include "base/check.hpp"
 #include "base/text.hpp"
 #include "runtime/backup_changes.hpp"
 #include "runtime/coroutine.hpp"
@@ -79,6 +78,7 @@ Task<std::optional<Problem>> fill_change_page(const Services& with, ChangeSource
         co_return changes_are_lost("a change was logged without its time or its value");
     }
     if (batch.problem && page.changes.empty()) co_return batch.problem;
+    page.clock = std::max(page.clock, batch.clock);
     page.resolved = std::max(page.resolved, batch.resolved);
     const bool caught_up =
         page.resolved != 0 && (!is_strong || page.resolved + resolved_age_max >= page.time);
@@ -93,17 +93,12 @@ Task<Checked<ChangePage>> read_change_page(const Services& with, const kv::Range
   kv::Watch watch{read.bucket, "", read.cursor, with.clock.now() + change_open_time};
   watch.brief = watch.values = watch.marks = watch.records = true;
   ChangePage page;
-  page.clock = page.time = with.clock.wall();
+  page.time = with.clock.wall();
+  if (!is_strong) page.clock = page.time;
   const auto open = is_strong ? shard_changes : replica_changes;
   const OpenedChanges source = co_await open(with, std::move(watch));
   if (auto changed = problem_with_transfer(with, read)) co_return *std::move(changed);
   if (!source) co_return source.error();
-  if (is_strong) {
-    const ChangeBatch positions = co_await (*source)->next(Duration());
-    check(positions.events.empty());
-    page.clock = positions.clock;
-    page.resolved = positions.resolved;
-  }
   const std::optional<Problem> problem = co_await fill_change_page(with, **source, is_strong, page);
   if (problem) co_return *problem;
   Checked<std::string> cursor = co_await (*source)->cursor();

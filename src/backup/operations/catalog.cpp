@@ -49,6 +49,12 @@ const Summary* predecessor_of(const std::vector<CatalogEntry>& catalog, const Su
 
 }  // namespace
 
+Result<std::vector<std::string>> existing_backups(Repository& repository) {
+  Result<std::vector<std::string>> ids = repository.backup_ids();
+  if (!ids || !ids->empty()) return ids;
+  return Error{ErrorCode::not_found, "there is no backup at the destination"};
+}
+
 Result<std::vector<CatalogEntry>> read_catalog(Repository& repository,
                                                const std::vector<Sha256Digest>* present) {
   const Result<std::vector<std::string>> ids = repository.backup_ids();

@@ -19,6 +19,10 @@ struct CatalogEntry {
   bool complete() const { return damage.empty() && missing_chunks == 0; }
 };
 
+/// The ids of all backups. Error not_found if there is none. Call it before locking, which would
+/// create a mistyped directory.
+Result<std::vector<std::string>> existing_backups(Repository& repository);
+
 /// Reads all manifests, oldest first, without a key. `present` is the sorted list of the
 /// destination's chunks, or null to leave `missing_chunks` at 0. A manifest that the destination
 /// does not return, such as an archived one, is an error only if it returns none.

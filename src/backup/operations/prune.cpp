@@ -138,10 +138,8 @@ Result<std::vector<std::string>> lock_for_pruning(Repository& repository,
 }  // namespace
 
 Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& options) {
-  // Checked before locking, which would create a mistyped directory.
-  const Result<std::vector<std::string>> ids = repository.backup_ids();
+  const Result<std::vector<std::string>> ids = existing_backups(repository);
   if (!ids) return ids.error();
-  if (ids->empty()) return Error{ErrorCode::not_found, "there is no backup at the destination"};
   const Result<std::vector<std::string>> deleted_early = lock_for_pruning(repository, options);
   if (!deleted_early) return deleted_early.error();
   const LockRelease release(repository);

@@ -35,10 +35,8 @@ class RestoreRun {
         guard_(cluster, environment_) {}
 
   Result<RestoreReport> run() {
-    // Checked before locking, which would create a mistyped directory.
-    const Result<std::vector<std::string>> ids = repository_.backup_ids();
+    const Result<std::vector<std::string>> ids = existing_backups(repository_);
     if (!ids) return ids.error();
-    if (ids->empty()) return Error{ErrorCode::not_found, "there is no backup at the destination"};
     const Result<ClusterInfo> info = info_with_settled_time(cluster_, environment_);
     if (!info) return info.error();
     info_ = *info;
@@ -125,10 +123,7 @@ class RestoreRun {
                           ", because the buckets have changed since");
       return {};
     }
-    std::vector<std::string> names;
-    names.reserve(states->size());
-    for (const BucketState& state : *states) names.push_back(state.info.name);
-    if (!journal->into_empty && !(options_.may_replace && options_.may_replace(names)))
+    if (!journal->into_empty && !(options_.may_replace && options_.may_replace(names_of(*states))))
       return Error{ErrorCode::exists, "the interrupted restore of backup " + journal->backup +
                                           " replaces keys; nothing was changed. Pass --yes to "
                                           "resume it"};
@@ -344,9 +339,7 @@ class RestoreRun {
   Status load_chunks() {
     changed_ = true;
     for (std::size_t i = 0; i < manifest_.buckets.size(); ++i)
-      for (const Segment& segment : manifest_.buckets[i].segments)
-        for (const Chunk& chunk : segment.chunks)
-          tasks_.push_back({i, &chunk, segment.bytes / segment.chunks.size()});
+      append_tasks(tasks_, i, manifest_.buckets[i]);
     const std::size_t first = std::min<std::size_t>(journal_.done, tasks_.size());
     const std::uint64_t maybe_begun = journal_.started;
     for (std::size_t i = first; i < tasks_.size(); ++i) total_ += tasks_[i].size;

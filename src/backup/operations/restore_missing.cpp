@@ -50,10 +50,8 @@ class MissingKeysRun {
 
  private:
   Status fill_existing() {
-    // Checked before locking, which would create a mistyped directory.
-    const Result<std::vector<std::string>> ids = repository_.backup_ids();
+    const Result<std::vector<std::string>> ids = existing_backups(repository_);
     if (!ids) return ids.error();
-    if (ids->empty()) return Error{ErrorCode::not_found, "there is no backup at the destination"};
     const Result<ClusterInfo> info = info_with_settled_time(cluster_, environment_);
     if (!info) return info.error();
     info_ = *info;
@@ -118,11 +116,8 @@ class MissingKeysRun {
                        "Restore it under another name with --as"};
     std::erase_if(source.info.tables,
                   [&](const SavedTable& table) { return !plan_table(table, target.info); });
-    for (const Segment& segment : source.segments) {
-      total_ += segment.bytes;
-      for (const Chunk& chunk : segment.chunks)
-        tasks_.push_back({index, &chunk, segment.bytes / segment.chunks.size()});
-    }
+    for (const Segment& segment : source.segments) total_ += segment.bytes;
+    append_tasks(tasks_, index, source);
     return {};
   }
 

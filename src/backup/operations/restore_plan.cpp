@@ -32,6 +32,12 @@ Result<std::vector<BucketBackup>> select_buckets(const Manifest& manifest,
   return selected;
 }
 
+void append_tasks(std::vector<ChunkTask>& tasks, std::size_t index, const BucketBackup& bucket) {
+  for (const Segment& segment : bucket.segments)
+    for (const Chunk& chunk : segment.chunks)
+      tasks.push_back({index, &chunk, segment.bytes / segment.chunks.size()});
+}
+
 Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes,
                                         std::uint32_t feature_level) {
   nlohmann::json properties = nlohmann::json::parse(bucket.properties, nullptr, false);
@@ -216,6 +222,13 @@ std::vector<std::uint64_t> generations_of(const std::vector<BucketState>& states
   numbers.reserve(states.size());
   for (const BucketState& state : states) numbers.push_back(state.info.generation);
   return numbers;
+}
+
+std::vector<std::string> names_of(const std::vector<BucketState>& states) {
+  std::vector<std::string> names;
+  names.reserve(states.size());
+  for (const BucketState& state : states) names.push_back(state.info.name);
+  return names;
 }
 
 bool is_recent(const RestoreJournal& journal, WallTime now) {

@@ -24,6 +24,8 @@ struct ChunkTask {
   std::uint64_t size = 0;  ///< Approximate.
   bool restored = false;
 };
+/// Adds the chunks of `bucket`, which has that index in the selection and must outlive them.
+void append_tasks(std::vector<ChunkTask>& tasks, std::size_t index, const BucketBackup& bucket);
 
 struct FittedProperties {
   std::string final{};    ///< With quorums that a cluster of this size can meet.
@@ -113,6 +115,8 @@ struct RestoreJournal {
 
 /// RestoreJournal::generations of these buckets.
 std::vector<std::uint64_t> generations_of(const std::vector<BucketState>& states);
+
+std::vector<std::string> names_of(const std::vector<BucketState>& states);
 
 /// An abandoned restore must not turn a much later one into its continuation.
 bool is_recent(const RestoreJournal& journal, WallTime now);

@@ -60,9 +60,8 @@ Result<std::vector<std::string>> ChunkVerifier::verify(const std::vector<BucketB
 
 Result<std::vector<VerifiedBackup>> verify_backups(Repository& repository,
                                                    const std::string& wanted, unsigned workers) {
-  Result<std::vector<std::string>> ids = repository.backup_ids();
+  Result<std::vector<std::string>> ids = existing_backups(repository);
   if (!ids) return ids.error();
-  if (ids->empty()) return Error{ErrorCode::not_found, "there is no backup at the destination"};
   if (const Result<bool> locked = repository.lock_for_reading(); !locked) return locked.error();
   const LockRelease release(repository);
   ids = repository.backup_ids();  // a prune may have run before the lock was free

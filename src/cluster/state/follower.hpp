@@ -26,12 +26,16 @@ inline std::chrono::seconds seconds_since(std::uint64_t time_us, std::uint64_t n
   return std::chrono::seconds((now_us - std::min(now_us, time_us)) / 1'000'000);
 }
 
-/// The age of the report, or of the slowest bucket's newest restorable time if that is older.
-inline std::chrono::seconds follower_lag(const FollowerRecord& follower, std::uint64_t now_us) {
+/// The slowest bucket's newest restorable time, or the time of the report if that is earlier.
+inline std::uint64_t followed_until(const FollowerRecord& follower) {
   std::uint64_t oldest = follower.reported_us;
   for (const auto& [name, followed] : follower.buckets)
     oldest = std::min(oldest, followed.latest_us);
-  return seconds_since(oldest, now_us);
+  return oldest;
+}
+
+inline std::chrono::seconds follower_lag(const FollowerRecord& follower, std::uint64_t now_us) {
+  return seconds_since(followed_until(follower), now_us);
 }
 
 }  // namespace ouro::cluster

@@ -67,12 +67,9 @@ void write_cluster(Exposition& out, const Instruments& instruments) {
   out.gauge("ouro_backup_last_success_timestamp_seconds",
             "When the cluster's last successful backup finished; absent if none is recorded.");
   if (state->last_backup) out.sample(number(state->last_backup->finished_us) / 1e6);
-  out.gauge(
-      "ouro_backup_follower_lag_seconds",
-      "Age of the slowest bucket's newest restorable time; absent if no follower has reported.");
-  if (state->follower)
-    out.sample(static_cast<double>(
-        cluster::follower_lag(*state->follower, instruments.clock.wall()).count()));
+  out.gauge("ouro_backup_restorable_timestamp_seconds",
+            "Newest restorable time of the slowest followed bucket; absent without a follower.");
+  if (state->follower) out.sample(number(cluster::followed_until(*state->follower)) / 1e6);
 
   if (liveness->members.size() > peers_max) return;
   out.gauge("ouro_peer_round_trip_seconds", "Median round-trip time of recent probes to a peer.");

@@ -1,0 +1,317 @@
+// A follower's log, and restores from it.
+#include "backup/log/definition_replay.hpp"
+#include "backup/log/follower.hpp"
+#include "backup/log/log_catalog.hpp"
+#include "backup/operations/restore_missing.hpp"
+#include "runtime/time_text.hpp"
+#include "tests/backup/fakes.hpp"
+#include "tests/support/catch.hpp"
+
+namespace ouro::backup::follow_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr WallTime second = 1'000'000;
+
+/// Its bucket "b" has a history. A cursor is an index into it.
+struct FollowedCluster final : MemoryCluster {
+  using MemoryCluster::MemoryCluster;
+
+  /// An empty value deletes the key.
+  void change(const std::string& key, const std::string& value, WallTime stamp = 0) {
+    if (stamp == 0) stamp = environment.true_time();
+    highest_stamp = std::max(highest_stamp, stamp);
+    put("b", key, value);
+    auto& records = buckets["b"].records;
+    append_change(history.emplace_back(), {stamp, key, value.empty() ? "" : records[hash64(key)]});
+    if (value.empty()) records.erase(hash64(key));
+  }
+  Result<ClusterInfo> info() override {
+    Result<ClusterInfo> found = MemoryCluster::info();
+    if (found) found->history_buckets = {"b"};
+    return found;
+  }
+  Result<ChangePage> changes(const BucketGeneration&, const std::string& since) override {
+    std::size_t next = since == "now" ? history.size() : std::stoul(since);
+    if (next < trimmed) return Error{ErrorCode::stale_epoch, "trimmed"};
+    const WallTime now = environment.true_time();
+    ChangePage page{std::to_string(history.size()), now, highest_stamp, now, epoch};
+    for (; next < history.size(); ++next) page.changes += history[next];
+    return page;
+  }
+
+  std::vector<std::string> history;
+  std::size_t trimmed = 0;
+  WallTime highest_stamp = 0;
+};
+
+/// A follower whose bucket has just become restorable.
+struct FollowWorld : BackupWorld {
+  explicit FollowWorld(bool strong = true, const Keyring* keyring = nullptr) {
+    keys = keyring;
+    live.level = target.level = 6;
+    live.era = strong ? 7 : 0;
+    live.buckets["b"] = {{}, strong ? R"({"conflict":"strong"})" : R"({"n":3})", 1, live.era};
+    live.fill("b", 20, "first");
+    following.interval = 1s;
+    following.base.workers = 1;
+    restart();
+    step();
+    step();
+  }
+
+  void restart() {
+    follower.reset();
+    destination.emplace(store, environment, keys, 3600s);
+    REQUIRE(follower.emplace(live, *destination, following).open().has_value());
+  }
+  /// Returns the time of the poll, whose contents it remembers.
+  WallTime step() {
+    environment.wait(1s);
+    const WallTime time = environment.true_time();
+    past[time] = live.contents();
+    REQUIRE(follower->poll().has_value());
+    if (follower->wanted_base() != 0) REQUIRE(create_of(live).has_value());
+    environment.wait(1s);
+    return time;
+  }
+  static RestoreOptions to(WallTime time) {
+    RestoreOptions wanted = replacing();
+    wanted.workers = 1;
+    wanted.at = time;
+    wanted.make_scratch = MemoryScratch::make;
+    return wanted;
+  }
+  /// The target's contents, or the error.
+  std::string restored(WallTime time) {
+    const auto report = restore(to(time));
+    return report ? target.contents() : report.error().message;
+  }
+  std::vector<TimeRange> ranges() {
+    Repository at = repository();
+    const auto listed = list_ranges(at, *at.backup_ids());
+    std::vector<TimeRange> found;
+    for (const RestorableRange& each : *listed) found.push_back(each.range);
+    return found;
+  }
+  std::size_t log_problems() {
+    Repository at = repository();
+    const std::vector oldest{list_backups(at)->front().summary};
+    return verify_logs(at, oldest, 1)->problems.size();
+  }
+
+  FollowedCluster live{environment, 3};
+  FollowOptions following;
+  std::optional<Repository> destination;
+  std::optional<Follower> follower;
+  std::map<WallTime, std::string> past;
+};
+
+TEST_CASE("every time is restored exactly, across restarts of the follower and later backups") {
+  for (const bool strong : {true, false}) {
+    FollowWorld world(strong);
+    world.past.clear();
+    SeededRandom random(5);
+    for (int i = 0; i < 40; ++i) {
+      for (int j = 0; j < 3; ++j) {
+        const std::string key = "key" + std::to_string(random.below(30));
+        world.live.change(key, random.one_in(3) ? "" : std::to_string(i));
+        if (random.one_in(20)) REQUIRE(world.create_of(world.live).has_value());
+      }
+      if (random.one_in(8)) world.restart();
+      world.step();
+    }
+    CHECK(world.ranges().size() == 1);
+    CHECK(world.log_problems() == 0);
+    for (const auto& [time, contents] : world.past) CHECK(world.restored(time) == contents);
+    CHECK(world.restored(latest_time) == world.live.contents());
+  }
+}
+
+TEST_CASE("a change counts by its stamp, also behind a later one in the log or in a newer base") {
+  FollowWorld world;
+  const WallTime time = world.environment.true_time();
+  world.live.change("ahead", "from a fast clock", time + 5 * second);
+  world.live.change("part", "of a transaction", time);
+  REQUIRE(world.create_of(world.live).has_value());
+  for (int i = 0; i < 4; ++i) world.step();
+  const std::string contents = world.restored(time + 4 * second);
+  CHECK(contents.find("of a transaction") != std::string::npos);
+  CHECK(contents.find("fast clock") == std::string::npos);
+  CHECK(world.restored(time + 5 * second) == world.live.contents());
+}
+
+TEST_CASE("a time in a gap changes nothing, and the error names the nearest times") {
+  FollowWorld world;
+  const WallTime before = world.step();
+  world.live.change("key1", "never logged");
+  world.live.trimmed = 1;
+  const WallTime within = world.step();
+  CHECK(world.live.followed.at(0).earliest == 0);
+  world.step();
+  const WallTime after = world.step();
+  REQUIRE(world.ranges().size() == 2);
+  const Error error = world.restore(FollowWorld::to(within)).error();
+  CHECK(error.code == ErrorCode::not_found);
+  CHECK(error.message.ends_with(rfc3339(before) + " and " + rfc3339(world.ranges()[1].from)));
+  CHECK(world.target.contents().empty());
+  for (const WallTime time : {before, after}) CHECK(world.restored(time) == world.past[time]);
+}
+
+TEST_CASE("a pause of the follower is a gap only in an eventual bucket, and needs no new base") {
+  for (const bool strong : {true, false}) {
+    FollowWorld world(strong);
+    world.live.change("key1", "meanwhile");
+    world.environment.wait(60s);
+    const WallTime time = world.step();
+    CHECK(world.restore(FollowWorld::to(time - 20 * second)).has_value() == strong);
+    CHECK(world.restored(time) == world.live.contents());
+    CHECK(world.store.names("manifests/").size() == 1);
+  }
+}
+
+TEST_CASE("a missing, damaged or exchanged log object fails verification and later restores") {
+  for (int fault = 0; fault < 3; ++fault) {
+    FollowWorld world;
+    const WallTime before = world.step();
+    world.live.change("key1", "second");
+    world.step();
+    const std::string name = world.store.names("log/").back();
+    const WallTime after = world.step();
+    std::string& bytes = world.store.objects[name].bytes;
+    LogObject other = *open_log_object(*check_object(bytes, ObjectKind::log), nullptr);
+    other.buckets["b"].changes.clear();
+    bytes = fault == 1 ? "garbage" : seal_log_object(other, nullptr, world.environment);
+    if (fault == 0) {
+      world.store.objects.erase(name);
+      CHECK(world.ranges().at(0).to == before);
+    }
+    CHECK(world.log_problems() == 1);
+    CHECK(world.restore(FollowWorld::to(after)).error().code == ErrorCode::corruption);
+    CHECK(world.target.contents().empty());
+    CHECK(world.restored(before) == world.past[before]);
+  }
+}
+
+TEST_CASE("a follower whose log was deleted does not build on the backups of that log") {
+  FollowWorld world;
+  for (const std::string& name : world.store.names("log/")) world.store.objects.erase(name);
+  world.live.change("key1", "never logged");
+  world.restart();
+  world.step();
+  world.step();
+  CHECK(world.restored(latest_time) == world.live.contents());
+}
+
+TEST_CASE("prune runs beside the follower, and deletes the log before the oldest kept backup") {
+  FollowWorld world;
+  const WallTime early = world.step();
+  world.live.change("key1", "second");
+  const std::string name = manifest_name(world.create_of(world.live)->summary.id);
+  // Release 0.5.0 reads versions up to 5, and prunes nothing beside a later one.
+  CHECK(check_object(world.store.objects[name].bytes, ObjectKind::manifest)->version == 6);
+  world.step();
+  CHECK(world.prune(2)->log_objects_deleted == 0);
+  CHECK(world.prune(1)->log_objects_deleted == 2);
+  CHECK(world.restore(FollowWorld::to(early)).error().code == ErrorCode::not_found);
+  CHECK(world.restored(latest_time) == world.live.contents());
+  CHECK(world.log_problems() == 0);
+}
+
+TEST_CASE("a follower excludes only another follower of the same cluster") {
+  const StoredObject own{"locks/follower000000000000000a-60-0000000000000001", 1};
+  const std::vector<StoredObject> locks{{"locks/follower000000000000000a-60-0000000000000002", 1},
+                                        {"locks/follower000000000000000b-60-0000000000000003", 1},
+                                        {"locks/exclusive-60-0000000000000004", 1}};
+  CHECK(find_rivals(locks, own).live.size() == 1);
+  CHECK(find_rivals(locks, locks.back()).live.empty());
+}
+
+TEST_CASE("a follower writes what it has read as soon as the cluster is lost") {
+  FollowWorld world;
+  world.following.interval = 100s;
+  world.step();
+  world.live.change("key1", "last");
+  world.step();
+  CHECK(world.restored(latest_time) != world.live.contents());
+  world.environment.fault = [](const std::string& step) {
+    return step == "info" ? Status(Error{ErrorCode::unreachable, "down"}) : Status();
+  };
+  world.step();
+  world.heal();
+  CHECK(world.restored(latest_time) == world.live.contents());
+}
+
+TEST_CASE("an interrupted restore to the latest time resumes with the same time") {
+  FollowWorld world;
+  world.live.change("key1", "second");
+  const WallTime time = world.step();
+  world.environment.fault = [&](const std::string& step) {
+    const bool fails = step == "write b" && world.target.keys_written > 5;
+    return fails ? Status(Error{ErrorCode::io, "broken"}) : Status();
+  };
+  REQUIRE_FALSE(world.restore(FollowWorld::to(latest_time)).has_value());
+  world.heal();
+  world.live.change("key2", "later");
+  world.step();
+  CHECK(world.restore(FollowWorld::to(latest_time))->resumed);
+  CHECK(world.target.contents() == world.past[time]);
+}
+
+TEST_CASE("an encrypted log is restored only with its key") {
+  const Keyring keyring =
+      *Keyring::parse("000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f");
+  FollowWorld world(true, &keyring);
+  world.live.change("key1", "secret");
+  world.step();
+  for (const auto& [name, object] : world.store.objects)
+    CHECK(object.bytes.find("secret") == std::string::npos);
+  CHECK(world.restored(latest_time) == world.live.contents());
+  world.keys = nullptr;
+  CHECK(world.restored(latest_time).ends_with("pass --key-file"));
+}
+
+TEST_CASE("a restore of missing keys keeps later writes, and recreates a dropped bucket") {
+  FollowWorld world;
+  world.live.change("key1", "second");
+  const WallTime time = world.step();
+  world.live.change("key2", "later");
+  const std::string expected = world.live.contents();
+  world.live.change("key1", "");
+  Repository from = world.repository();
+  const auto report = restore_missing(world.live, from, FollowWorld::to(time));
+  CHECK(report->keys == 1);
+  CHECK(report->existing == 19);
+  CHECK(world.live.contents() == expected);
+  CHECK(restore_missing(world.target, from, FollowWorld::to(time))->keys == 20);
+  CHECK(world.target.contents() == world.past[time]);
+}
+
+TEST_CASE("between two definitions, a table exists from its first item until its purge begins") {
+  const auto table_at = [](WallTime time) {
+    BucketInfo bucket{"b", true, true, 1, R"({"type":"dynamodb"})", "", {{"orders", 1}}};
+    DefinitionReplay replay(bucket, 10, time);
+    bucket.tables.front().id = 2;
+    REQUIRE(replay.add(LoggedDefinition{50, encode_definition(bucket)}).has_value());
+    for (const BackupChange& change :
+         {BackupChange{20, "orders/a", "item"}, BackupChange{30, "orders/a", "", true},
+          BackupChange{40, "orders/b", "item"}})
+      if (change.stamp <= time) replay.add(change);
+    return replay.result().tables.empty() ? 0 : replay.result().tables.front().id;
+  };
+  CHECK(table_at(29) == 1);
+  CHECK(table_at(30) == 0);
+  CHECK(table_at(40) == 2);
+  CHECK(table_at(50) == 2);
+}
+
+TEST_CASE("a truncated page of changes does not decode") {
+  const std::string bytes = encode_change_page({"cursor", 1, 2, 3, 4, true, "changes"});
+  CHECK(encode_change_page(*decode_change_page(bytes)) == bytes);
+  for (std::size_t size = 0; size < bytes.size(); ++size)
+    CHECK_FALSE(decode_change_page(bytes.substr(0, size)).has_value());
+}
+
+}  // namespace
+}  // namespace ouro::backup::follow_test

@@ -1,0 +1,165 @@
+"""`ouro backup follow`, and restores to a time and of missing keys."""
+import datetime
+import json
+import os
+import subprocess
+import time
+
+import cluster
+import s3_mock
+from backup_fixture import BackupTest, contents, fill
+from cluster import run_ouro, wait_until
+
+
+def text_of(time_us):
+    epoch = datetime.datetime.fromtimestamp(0, datetime.timezone.utc)
+    return (epoch + datetime.timedelta(microseconds=time_us)).isoformat()
+
+
+class ContinuousBackup(BackupTest):
+    def setUp(self):
+        super().setUp()
+        self.node, self.flags = self.single_node("n1")
+        self.where = [self.root / "backups"]
+        self.where[0].mkdir()
+
+    def ok(self, method, path, body=None, headers=None):
+        answer = self.node.ask(method, path, None if body is None else json.dumps(body), headers)
+        self.assertLess(answer.status, 300, answer)
+        return answer
+
+    def create(self, bucket, **properties):
+        self.ok("PUT", f"/v1/buckets/{bucket}", {"history": 3600, **properties})
+
+    def follow(self, *buckets):
+        command = [cluster.OURO, "backup", "follow", *self.where, "--interval", "1s", "--lock-ttl", "12", *self.flags]
+        process = subprocess.Popen(command, env={**os.environ, **self.environment})
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        self.await_log(0, buckets)
+        return process
+
+    def await_log(self, time_us, buckets):
+        ends = {}
+
+        def has_passed():
+            ends.update((each["bucket"], each["to_us"])
+                        for each in self.backup("list", *self.where).get("intervals", []))
+            return all(ends.get(bucket, 0) > time_us for bucket in buckets)
+
+        wait_until(has_passed, 60, "the log")
+
+    def now(self):
+        """A time that is at least a millisecond from any write."""
+        time.sleep(0.01)
+        time_us = self.ok("GET", "/v1/backup").json()["time_us"]
+        time.sleep(0.01)
+        return time_us
+
+    def restore(self, at, *options):
+        return self.backup("restore", *self.where, "--at", at, *options, *self.flags)
+
+    def test_every_kind_of_bucket_returns_to_a_time_and_regains_its_missing_keys(self):
+        kinds = {"strong": {"conflict": "strong", "shards": 4}, "plain": {}, "docs": {"type": "document"},
+                 "views": {"type": "counter"}, "tags": {"type": "set"}}
+        for bucket, properties in kinds.items():
+            self.create(bucket, **properties)
+        for bucket in ("strong", "plain"):
+            fill(self.node, bucket, 20)
+        follower = self.follow(*kinds)
+        for bucket in ("strong", "plain", "docs"):
+            self.ok("PUT", f"/v1/kv/{bucket}/key1", {"a": 1}, {"Ouro-Meta-By": "Ann"})
+        self.ok("POST", "/v1/kv/views/key1?add=7")
+        self.ok("PATCH", "/v1/kv/tags/key1", {"add": ["x", "y"]})
+        self.ok("DELETE", "/v1/kv/strong/key2")
+        self.ok("PUT", "/v1/indexes/docs/a", {"fields": ["a"]})
+        values = {bucket: self.node.get("key1", bucket).body for bucket in kinds}
+        keys = {bucket: contents(self.node, bucket) for bucket in ("strong", "plain")}
+        self.await_log(self.now() + 1_000_000, kinds)  # a round that began after these writes
+        before = self.now()
+        for bucket in kinds:
+            self.ok("DELETE", f"/v1/kv/{bucket}/key1")
+        for bucket in keys:
+            self.node.put("key3", "later", bucket=bucket)
+        self.await_log(before, kinds)
+
+        self.assertEqual(self.restore(text_of(before), "--only-missing")["keys"], 6)
+        self.assertEqual({bucket: self.node.get("key1", bucket).body for bucket in kinds}, values)
+        self.assertEqual([self.node.get("key3", bucket).body for bucket in keys], [b"later"] * 2)
+        self.assertEqual(len(self.ok("GET", "/v1/overview").json()["follower"]["buckets"]), len(kinds))
+        follower.terminate()
+        self.assertEqual(follower.wait(30), 0)
+
+        self.node, self.flags = self.single_node("other")
+        at = ("restore", *self.where, *self.flags, "--at")
+        self.assertIn("nearest", self.failure(3, *at, text_of(before - 3_600_000_000)))
+        self.assertIn("UTC offset", self.failure(2, *at, "2027-01-05T14:03:00"))
+        self.restore(text_of(before))
+        self.assertEqual({bucket: self.node.get("key1", bucket).body for bucket in kinds}, values)
+        self.assertEqual({bucket: contents(self.node, bucket) for bucket in keys}, keys)
+        self.ok("GET", "/v1/indexes/docs/a")
+
+    def test_an_encrypted_log_in_s3_has_the_last_write_before_a_drop(self):
+        mock = s3_mock.Mock()
+        self.addCleanup(mock.server_close)
+        self.addCleanup(mock.shutdown)
+        self.environment = {**s3_mock.without_aws_settings(self.root), "AWS_ENDPOINT_URL": mock.url,
+                            "AWS_ACCESS_KEY_ID": "first", "AWS_SECRET_ACCESS_KEY": s3_mock.secret_of("first"),
+                            "AWS_SESSION_TOKEN": s3_mock.token_of("first")}
+        self.assertEqual(run_ouro("encryption", "keygen", self.root / "key").returncode, 0)
+        self.where = ["s3://backups/prod", "--key-file", self.root / "key"]
+        self.create("b", conflict="strong")
+        self.follow("b")
+        self.assertIn("locked", self.failure(4, "follow", *self.where, *self.flags))
+        self.backup("create", *self.where, *self.flags)
+        self.node.put("last", "v", bucket="b")
+        lease = self.ok("POST", "/v1/leases/b", {"ttl": 600}).json()["lease"]
+        self.ok("POST", "/v1/txn/b", {"then": [{"op": "put", "key": "leased", "value": "v", "lease": lease}]})
+        self.ok("DELETE", "/v1/buckets/b")
+        self.assertGreater(self.backup("prune", *self.where, "--keep", "1")["log_objects_deleted"], 0)
+        self.assertGreater(self.backup("verify", *self.where)["log_objects"], 0)
+        self.restore("latest", "--bucket", "b")
+        self.assertEqual([self.node.get(key, "b").status for key in ("last", "leased")], [200, 404])
+
+    def test_a_table_that_is_newer_than_the_base_is_restored_after_its_deletion(self):
+        def call(operation, **request):
+            headers = {"X-Amz-Target": f"DynamoDB_20120810.{operation}", "Content-Type": "application/x-amz-json-1.0"}
+            return self.ok("POST", "/", {"TableName": "orders", **request}, headers).json()
+
+        self.create("dynamodb", conflict="strong", type="dynamodb")
+        self.follow("dynamodb")
+        call("CreateTable", KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}], BillingMode="PAY_PER_REQUEST",
+             AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}])
+        item = {"id": {"S": "1"}}
+        call("PutItem", Item=item)
+        before = self.now()
+        call("DeleteItem", Key=item)
+        self.await_log(before, ["dynamodb"])
+        self.assertEqual(self.restore(text_of(before), "--only-missing")["keys"], 1)
+        self.assertEqual(call("Scan")["Items"], [item])
+        call("DeleteTable")
+        self.restore(text_of(before), "--table", "orders", "--as", "copy")
+        self.assertEqual(call("Scan", TableName="copy")["Items"], [item])
+
+    def test_doctor_warns_of_lag_until_the_report_is_cleared(self):
+        def grades():
+            findings = json.loads(run_ouro("doctor", "--json", *self.flags).stdout)
+            return [finding["grade"] for finding in findings if "continuous backup" in finding["what"]]
+
+        for minutes, grade in ((1, "ok"), (6, "warning")):
+            bucket = {"name": "b", "generation": 0, "earliest_us": 1, "latest_us": self.now() - minutes * 60_000_000}
+            self.ok("PUT", "/v1/backup/last/follower", {"destination": "/d", "buckets": [bucket]})
+            self.assertEqual(grades(), [grade])
+        self.assertIn(b"\nouro_backup_restorable_timestamp_seconds 1", self.ok("GET", "/metrics").body)
+        self.ok("DELETE", "/v1/backup/last/follower")
+        self.assertEqual(grades(), [])
+
+    def test_changes_need_a_history_and_a_cursor(self):
+        self.create("b")
+        for target, status in (("b", 200), ("b?since=0", 400), ("b?since=junk", 400), ("b?generation=x", 400),
+                               ("unfollowed", 410)):
+            self.assertEqual(self.node.ask("GET", f"/v1/backup/changes/{target}").status, status, target)
+
+
+if __name__ == "__main__":
+    cluster.main()

@@ -1,0 +1,191 @@
+// Random runs of `ouro backup follow` while nodes fail and a bucket doubles its shards.
+#include "backup/http_cluster.hpp"
+#include "backup/log/follower.hpp"
+#include "backup/log/log_catalog.hpp"
+#include "backup/log/point_in_time.hpp"
+#include "client/sdk/transport.hpp"
+#include "runtime/coroutine.hpp"
+#include "sim/run.hpp"
+#include "tests/backup/fake_destination.hpp"
+#include "tests/node/command_answer.hpp"
+#include "tests/node/restore_faults.hpp"
+#include "tests/node/sim_transport.hpp"
+#include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
+
+#include <fmt/format.h>
+
+#include <map>
+
+namespace ouro::node::follow_sim_test {
+namespace {
+
+using namespace std::chrono_literals;
+using consistency::RestRequest;
+using consistency::RestResponse;
+
+/// The strong bucket "bank" has transfers, and the eventual bucket "notes" one write of each key.
+class FollowedRun {
+ public:
+  explicit FollowedRun(std::uint64_t seed)
+      : random_(seed),
+        cluster_(seed, {.nodes = 3}),
+        faults_(cluster_, seed),
+        transport_(cluster_),
+        api_(backup::make_http_cluster(
+            [this](const sdk::Request& request) { return send_for_command(request); },
+            [] { return false; })) {
+    environment_.on_wait = [this] { cluster_.scheduler().run_for(1s); };
+    environment_.clock_behind = environment_.true_time() - cluster_.clock().wall();
+    await_health();
+    must({"PUT", "/v1/buckets/bank", R"({"conflict":"strong","shards":2,"history":3600})"});
+    must({"PUT", "/v1/buckets/notes", R"({"history":3600,"pw":2})"});
+  }
+
+  void follow_under_faults() {
+    const backup::FollowOptions options{.interval = 2s, .destination = "/log", .base = {1}};
+    backup::Follower follower(*api_, repository_, options);
+    REQUIRE(follower.open().has_value());
+    const SimTransport::Running one = transport_.start(write()), other = transport_.start(write());
+    for (int step = 0; step < 20; ++step) {
+      REQUIRE(follower.poll().has_value());
+      backup::Repository bases(repository_, environment_);
+      if (follower.wanted_base() != 0 || step == 12)
+        REQUIRE(backup::create_backup(*api_, bases, options.base).has_value());
+      if (step == 4) must({"PATCH", "/v1/buckets/bank", R"({"shards":4})"});
+      if (step >= 4 && random_.one_in(3)) disturb();
+      environment_.wait(1s);
+    }
+    stopping_ = true;
+    transport_.await(one);
+    transport_.await(other);
+    await_health();
+    REQUIRE(follower.poll().has_value());
+    REQUIRE(follower.flush().has_value());
+  }
+
+  void check_random_times() {
+    const auto ranges = backup::list_ranges(repository_, *repository_.backup_ids());
+    INFO(environment_.notices);
+    REQUIRE(std::ranges::count(*ranges, "bank", &backup::RestorableRange::bucket) == 1);
+    REQUIRE(ranges->back().bucket == "notes");
+    for (const backup::RestorableRange& each : *ranges) {
+      CHECK(check_at(each.bucket, each.range.to) > 0);
+      for (int i = 0; i < 50; ++i)
+        check_at(each.bucket, each.range.from + random_.below(each.range.to - each.range.from + 1));
+    }
+  }
+
+ private:
+  /// Between the nodes' clocks and the test's.
+  static constexpr WallTime clock_error = 500'000;
+
+  struct Write {
+    WallTime began = 0;
+    WallTime acknowledged = 0;  // 0: never
+  };
+
+  /// Returns the number of keys.
+  std::size_t check_at(const std::string& bucket, WallTime time) {
+    const backup::RestoreOptions options{
+        .buckets = {bucket}, .workers = 1, .at = time, .make_scratch = backup::MemoryScratch::make};
+    backup::PointInTime point(repository_, options);
+    backup::RestoreJournal journal;
+    const Result<backup::Manifest> manifest = point.open({}, journal);
+    REQUIRE(manifest.has_value());
+    std::map<std::string, long> values;
+    for (const backup::Segment& segment : manifest->buckets.at(0).segments) {
+      for (const backup::Chunk& chunk : segment.chunks) {
+        const std::string records = repository_.read_chain(chunk, nullptr)->records;
+        for (RecordIterator each(records); each.next();)
+          values.emplace(each.record().key, std::stol(std::string(each.record().values[0].bytes)));
+      }
+    }
+    long total = 0, lost = 0, early = 0;
+    for (const auto& [key, value] : values) total += value;
+    const WallTime complete_to = point.points().at(0).complete_to;
+    for (const auto& [key, times] : writes_[bucket]) {
+      const bool is_due = times.acknowledged != 0 && times.acknowledged + clock_error < complete_to;
+      if (is_due && !values.contains(key)) ++lost;
+      if (times.began > time + clock_error && values.contains(key)) ++early;
+    }
+    CAPTURE(bucket, time, total, lost, early);
+    REQUIRE((total == 0 && lost == 0 && early == 0));
+    return values.size();
+  }
+
+  /// Each write leaves a key of its own with the value 0.
+  Task<void> write() {
+    while (!stopping_) {
+      const std::string bucket = random_.one_in(3) ? "notes" : "bank";
+      const std::string key = std::to_string(writes_[bucket].size());
+      RestRequest request("PUT", "/v1/kv/notes/" + key, "0");
+      if (bucket == "bank") request = RestRequest("POST", "/v1/txn/bank", transfer(key));
+      writes_[bucket][key].began = cluster_.clock().wall();
+      const RestResponse response = co_await transport_.send(random_.next(), std::move(request));
+      if (response.status / 100 == 2) writes_[bucket][key].acknowledged = cluster_.clock().wall();
+      co_await transport_.delay(std::chrono::milliseconds(random_.below(100)));
+    }
+  }
+
+  std::string transfer(const std::string& receipt) {
+    const std::uint64_t from = random_.below(8), to = (from + 1 + random_.below(7)) % 8;
+    return fmt::format(R"({{"then":[{{"op":"add","key":"a{0}","by":-{2}}},)"
+                       R"({{"op":"add","key":"a{1}","by":{2}}},)"
+                       R"({{"op":"put","key":"{3}","value":"0"}}]}})",
+                       from, to, 1 + random_.below(1000), receipt);
+  }
+
+  void disturb() {
+    const NodeId node = cluster_.nodes().at(random_.below(cluster_.nodes().size()));
+    if (random_.one_in(2)) return cluster_.network().stall(node, 2s);
+    cluster_.kill(node);
+    cluster_.start(node);
+  }
+
+  void await_health() {
+    REQUIRE(cluster_.wait(90s, [this] { return faults_.unhealthy().empty(); }));
+    cluster_.scheduler().run_for(4s);
+  }
+
+  RestResponse ask(RestRequest request) {
+    request.timeout = 70s;
+    auto sending = transport_.send(random_.next(), std::move(request));
+    return sim::run(cluster_.scheduler(), sim::outside, std::move(sending), 2min).value();
+  }
+
+  void must(const RestRequest& request) {
+    const RestResponse response = ask(request);
+    CAPTURE(request.target, response.body);
+    REQUIRE(response.status / 100 == 2);
+  }
+
+  Result<client::Answer> send_for_command(const sdk::Request& request) {
+    RestRequest sent(request.method, request.target, request.body);
+    sent.fields = request.headers;
+    return command_answer(ask(std::move(sent)));
+  }
+
+  SeededRandom random_;
+  SimCluster cluster_;
+  RestoreFaults faults_;
+  SimTransport transport_;
+  backup::FakeEnvironment environment_;
+  backup::MemoryStore store_{environment_};
+  backup::Repository repository_{store_, environment_, nullptr, 3600s};
+  std::unique_ptr<backup::Cluster> api_;
+  bool stopping_ = false;
+  std::map<std::string, std::map<std::string, Write>> writes_;  // by bucket and key
+};
+
+TEST_CASE("every restorable time has whole transactions and the writes before it", "[follow]") {
+  for (const std::uint64_t seed : Seeds(4, 2)) {
+    INFO("replay with OURO_SIM_SEED=" << seed);
+    FollowedRun run(seed);
+    run.follow_under_faults();
+    run.check_random_times();
+  }
+}
+
+}  // namespace
+}  // namespace ouro::node::follow_sim_test

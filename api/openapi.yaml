@@ -1084,7 +1084,7 @@ paths:
         - { name: since, in: query, schema: { type: string, default: now }, description: "now, or the cursor of the previous page." }
         - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
       responses:
-        "200": { description: "A change page, as described in docs/formats/backups.md.", content: { application/octet-stream: {} } }
+        "200": { description: "A change page, as described in docs/formats.md.", content: { application/octet-stream: {} } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/restores/{id}:

@@ -36,7 +36,7 @@ struct FollowedCluster final : MemoryCluster {
     std::size_t next = since == "now" ? history.size() : std::stoul(since);
     if (next < trimmed) return Error{ErrorCode::stale_epoch, "trimmed"};
     const WallTime now = environment.true_time();
-    ChangePage page{std::to_string(history.size()), now, highest_stamp, now, epoch};
+    ChangePage page{std::to_string(history.size()), now, highest_stamp, now + clock_ahead, epoch};
     for (; next < history.size(); ++next) page.changes += history[next];
     return page;
   }
@@ -169,6 +169,18 @@ TEST_CASE("a pause of the follower is a gap only in an eventual bucket, and need
     CHECK(world.restored(time) == world.live.contents());
     CHECK(world.store.names("manifests/").size() == 1);
   }
+}
+
+TEST_CASE("an eventual bucket is restorable again after a clock was far ahead") {
+  FollowWorld world(false);
+  world.live.clock_ahead = 3600 * second;
+  world.step();
+  world.live.clock_ahead = 0;
+  world.step();
+  world.step();
+  world.live.change("key1", "second");
+  const WallTime time = world.step();
+  CHECK(world.restored(time) == world.live.contents());
 }
 
 TEST_CASE("a missing, damaged or exchanged log object fails verification and later restores") {

@@ -50,6 +50,7 @@ class Reference(ClusterTest):
         created = cluster.run_ouro("backup", "create", folder / "backups", "--allow-unencrypted",
                                    *self.cluster.cli_flags())
         self.assertEqual(created.returncode, 0, created.stderr)
+        self.cluster.nodes[0].ask("PUT", "/v1/backup/last/follower", '{"destination":"/d","buckets":[]}')
         self.fill_table()
         # Only a node with a fault has ouro_node_fault. This one keeps its previous certificate.
         (self.cluster.directory / "security/nodes/n1/node.crt").write_text("not a certificate\n")

@@ -41,7 +41,7 @@ OPTIONS = {("top",): ["--count", "1"], ("bucket", "recover"): ["--accept-data-lo
            ("security", "init"): ["--dir", FORGED + "ca"],
            ("security", "node"): ["--dir", FORGED + "ca"], ("debug", "bundle"): ["--file", FORGED + "tar"]}
 # They run until they are stopped or for a fixed time.
-NOT_RUN = {("serve",), ("bench",)}
+NOT_RUN = {("backup", "follow"), ("serve",), ("bench",)}
 
 
 class Command:

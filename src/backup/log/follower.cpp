@@ -230,6 +230,9 @@ Result<Follower::Reading> Follower::read_bucket(const std::string& name,
   }
   Result<ChangePage> page = cluster_.changes(bucket, log.cursor.empty() ? "now" : log.cursor);
   if (!page) return page.error();
+  // Rounds are dated in ascending order, so one wrong date would put all later ones in the future.
+  if (!log.strong && page->time + round_distance_max < log.reached)
+    return Error{ErrorCode::stale_epoch, "the cluster's time has gone back"};
   reading.page = *std::move(page);
   const Duration read_at = environment_.elapsed();
   // After the changes, so that it has the tables to which they belong.

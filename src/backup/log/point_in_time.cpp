@@ -42,6 +42,7 @@ Result<Manifest> PointInTime::open(const ClusterInfo& target, RestoreJournal& jo
   if (!head) return head.error();
   const auto replays = plan_replay(*head, options_.buckets, *options_.at);
   if (!replays) return replays.error();
+  journal.at = *options_.at;
   journal.log_sequence = head->sequence;
   journal.backup = std::ranges::min_element(*replays, {}, [](const BucketReplay& each) {
                      return each.interval.first;

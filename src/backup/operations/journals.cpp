@@ -112,8 +112,7 @@ bool is_restored_after(const ClusterInfo& now, WallTime time) {
 }
 
 std::string journal_name_for(const ClusterInfo& cluster, const RestoreOptions& options) {
-  std::string name = options.table.empty() ? options.rename : options.table;
-  if (options.at) name += fmt::format("@{}", *options.at);
+  const std::string& name = options.table.empty() ? options.rename : options.table;
   return journal_name(cluster.identity(), options.buckets, name, options.prefix);
 }
 

@@ -107,7 +107,7 @@ class RestoreRun {
     const Result<std::string> object = repository_.get(journal_object());
     if (!object) return is_unusable(object.error()) ? Status() : object.error();
     Result<RestoreJournal> journal = open_journal(*object);
-    if (!journal || !is_recent(*journal, info_.time) ||
+    if (!journal || !is_recent(*journal, info_.time) || journal->at != options_.at.value_or(0) ||
         std::ranges::count(ids, journal->backup) == 0 ||
         (!wanted.empty() && wanted != journal->backup))
       return {};

@@ -253,7 +253,10 @@ std::string seal_journal(const RestoreJournal& journal, Random& random) {
     put_varint(open, number);
   for (const std::uint64_t generation : journal.generations) put_varint(open, generation);
   std::string content = journal.into_empty ? "e" : "";
-  if (journal.log_sequence != 0) put_fixed(content, journal.log_sequence);
+  if (journal.log_sequence != 0) {
+    put_fixed(content, journal.at);
+    put_fixed(content, journal.log_sequence);
+  }
   if (journal.log_sequence != 0 || journal.restore_id != 0) put_fixed(content, journal.restore_id);
   return seal_object({ObjectKind::journal, open, content}, nullptr, random);
 }
@@ -263,11 +266,11 @@ Result<RestoreJournal> open_journal(std::string_view object) {
   const Result<Envelope> envelope = check_object(object, ObjectKind::journal);
   if (!envelope) return envelope.error();
   constexpr std::size_t number_size = sizeof(std::uint64_t);
-  Result<std::string> flags = open_object(*envelope, nullptr, 1 + 2 * number_size);
+  Result<std::string> flags = open_object(*envelope, nullptr, 1 + 3 * number_size);
   if (!flags) return flags.error();
   Reader reader(envelope->open);
   RestoreJournal journal;
-  for (std::uint64_t* const number : {&journal.restore_id, &journal.log_sequence}) {
+  for (std::uint64_t* const number : {&journal.restore_id, &journal.log_sequence, &journal.at}) {
     if (flags->size() < number_size) break;
     *number = load_fixed<std::uint64_t>(flags->data() + flags->size() - number_size);
     flags->resize(flags->size() - number_size);

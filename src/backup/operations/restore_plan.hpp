@@ -111,6 +111,7 @@ struct RestoreJournal {
   std::uint64_t restore_id = 0;
   /// In a restore to a time: the end of the log when it began, which pins its times and bases.
   std::uint64_t log_sequence = 0;
+  WallTime at = 0;  ///< RestoreOptions::at, or 0.
 };
 
 /// RestoreJournal::generations of these buckets.

@@ -9,7 +9,6 @@
 #include "cli/backup/process_environment.hpp"
 #include "cli/backup/scratch_database.hpp"
 #include "cli/exit_code.hpp"
-#include "cli/interchange/timestamp.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
@@ -17,6 +16,7 @@
 #include "kv/model/placed.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "net/os/this_process.hpp"
+#include "runtime/timestamp.hpp"
 #include "server/config.hpp"
 #include "server/master_keys.hpp"
 
@@ -152,9 +152,7 @@ Result<BackupVerification> verify_destination(backup::Repository& repository,
 /// The value of --at. A time without an offset would be hours off for most users.
 std::optional<WallTime> parse_restore_time(const std::string& text) {
   if (text == "latest") return backup::latest_time;
-  const std::optional<Timestamp> time = parse_timestamp(text);
-  if (!time || !time->has_offset || time->unix_ms < 0) return std::nullopt;
-  return static_cast<WallTime>(time->unix_ms) * 1000;
+  return parse_rfc3339(text);
 }
 
 int run_backup_restore(BackupArguments& arguments) {

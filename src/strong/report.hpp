@@ -46,7 +46,7 @@ struct ReplicaReport {
   bool forgot = false;      ///< Waits to be readmitted after it lost state.
   /// On the leader: the wanted voters that do not vote or do not respond.
   unsigned missing_voters = 0;
-  std::uint64_t bytes = 0;
+  std::uint64_t bytes = 0;  ///< Without the change log, which a doubling does not divide.
   std::uint64_t prepared = 0;
   std::string problem{};  ///< Why it has stopped or cannot start; empty if it runs.
   std::vector<std::string> missing_names{};  ///< Of the missing voters.

@@ -3,6 +3,7 @@ suites += {'shards': [
   files(
     'catch_up_test.cpp',
     'census_test.cpp',
+    'change_log_test.cpp',
     'corruption_test.cpp',
     'members_test.cpp',
     'replica_store_test.cpp',

@@ -67,8 +67,7 @@ std::string shards_command(const strong::ReplicaReport& replica) {
 void add_large_shards(const strong::Report& report, const cluster::View& view,
                       std::vector<api::NodeFault>& faults) {
   const auto is_large = [&view](const strong::ReplicaReport& replica) {
-    // A doubling does not divide the change log.
-    if (replica.bytes <= strong::shard_bytes_warning + replica.history.bytes) return false;
+    if (replica.bytes <= strong::shard_bytes_warning) return false;
     const cluster::StrongBucket* const bucket = view.strong(replica.bucket);
     return bucket != nullptr && !bucket->is_growing();
   };

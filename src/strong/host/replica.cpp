@@ -453,6 +453,7 @@ ReplicaReport Replica::report() const {
     report.split = term->machine().split_stage();
     report.split_stalled = term->machine().is_split_stalled();
     report.history = term->machine().history();
+    report.bytes -= std::min(report.bytes, report.history.bytes);
   }
   return report;
 }

@@ -86,6 +86,7 @@ other_tests = [
   'python_client',
   'python_connections',
   'python_documents',
+  'python_history',
   'python_http',
   'python_queries',
   'python_recipes',

@@ -45,6 +45,27 @@ TEST_CASE("an expiry is parsed to the millisecond, and other text is a bad respo
     CHECK(verdict(parse_expiry(text)) == "not applied: bad_response");
 }
 
+TEST_CASE("a commit time keeps its microseconds") {
+  const std::string text = "2100-01-01T00:00:02.000034Z";
+  CHECK(commit_time_text(parse_commit_time(text).value().value()) == text);
+}
+
+TEST_CASE("a watch has commit times and expiry, and marks only on request") {
+  const Bucket bucket = direct("strong");
+  Watch live = bucket.watch({.prefix = "marked/"}).value();
+  bucket.put("marked/k", "v", {.ttl = 1h}).value();
+  const Event put = live.next(60s).value().value();
+  CHECK(put.cause == "write");
+  CHECK(std::chrono::round<std::chrono::hours>(put.expires.value() - put.time.value()) == 1h);
+  for (const bool marks : {false, true}) {
+    Watch copy = bucket.watch({.prefix = "marked/", .since = "0", .marks = marks}).value();
+    CHECK(copy.next(60s).value().value().key == "marked/k");
+    const std::optional<Event> after = copy.next(marks ? 60s : 0s).value();
+    CHECK((marks ? after.value().kind == Event::Kind::listed : !after));
+  }
+  CHECK(bucket.history().value().bytes > 0);
+}
+
 TEST_CASE("a get returns metadata that is too large for headers") {
   const Bucket bucket = direct("strong");
   Metadata many;

@@ -1,3 +1,4 @@
+import { readHistory, type History } from './admin/history.js';
 import { createIndex, dropIndex, getIndex, listIndexes, type Index, type IndexOptions } from './admin/indexes.js';
 import { runBatch } from './data/batch.js';
 import type { Entry } from './data/entry.js';
@@ -21,7 +22,7 @@ import { scan, type Item, type ScanOptions } from './data/scan.js';
 import { changeMembers, hasMember, listMembers, memberPatches, type Members } from './data/sets.js';
 import type { Target } from './data/target.js';
 import { updateKey, type UpdateOptions, type Updater } from './data/update.js';
-import { Watch, type WatchOptions } from './data/watch.js';
+import { Watch, type Mark, type WatchOptions } from './data/watch.js';
 import type { OuroError } from './errors.js';
 import { Lease, type LeaseOptions } from './strong/lease.js';
 import { Lock, type LockOptions } from './strong/lock.js';
@@ -194,8 +195,15 @@ export class Bucket<T = unknown> {
   }
 
   /** Once this has resolved, the watch misses no change. The bucket needs the property `watch`. */
-  watch(options: WatchOptions = {}): Promise<Watch<T>> {
+  watch<Marks extends boolean = false>(
+    options: WatchOptions<Marks> = {},
+  ): Promise<Watch<T, Marks extends true ? Mark : never>> {
     return Watch.open(this.#target, options);
+  }
+
+  /** How far back a watch can begin, and the bytes that this takes. */
+  history(options: CallOptions = {}): Promise<History> {
+    return readHistory(this.#target, options);
   }
 
   /** Strong buckets only. A false compare is not an error. */

@@ -2,6 +2,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 export type { BucketProperties } from './admin/buckets.js';
+export type { History, ShardHistory } from './admin/history.js';
 export type { Index, IndexOptions } from './admin/indexes.js';
 export { Bucket } from './bucket.js';
 export { Client, type ClientOptions } from './client.js';
@@ -25,7 +26,7 @@ export type { Result } from './data/result.js';
 export type { Item, ScanOptions } from './data/scan.js';
 export { DELETE, KEEP, type Change, type UpdateOptions } from './data/update.js';
 export { Value } from './data/value.js';
-export type { Watch, WatchEvent, WatchOptions } from './data/watch.js';
+export type { Mark, Watch, WatchEvent, WatchOptions } from './data/watch.js';
 export { NotAppliedError, OuroError, OutcomeUnknownError } from './errors.js';
 export { Compare } from './strong/compare.js';
 export type { Lease, LeaseOptions } from './strong/lease.js';

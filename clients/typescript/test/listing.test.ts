@@ -96,6 +96,36 @@ test('a watch reports a resync', async () => {
   expect(await (await proxy.client.bucket('any').watch()).next()).toMatchObject({ kind: 'resync' });
 });
 
+test('a watch from a time has old values, and only one with marks gets them', async () => {
+  const properties = { conflict: 'strong', shards: 1, history: 3600, old_values: true } as const;
+  const bucket = await client.createBucket('audited', properties);
+  using live = await bucket.watch();
+  await bucket.put('k', 'first');
+  await bucket.put('k', 'second', { ttlSeconds: 600 });
+  using replay = await bucket.watch({ since: (await live.next())!.time!, values: true, old: true });
+  expect(await replay.next()).toMatchObject({ cause: 'write', old: undefined, expires: undefined });
+  const second = (await replay.next())!;
+  expect([second.old?.text(), second.expires! > second.time!]).toEqual(['first', true]);
+  using marked = await bucket.watch({ since: '0', marks: true });
+  expect([(await marked.next())?.kind, (await marked.next())?.kind]).toEqual(['put', 'listed']);
+  using plain = await bucket.watch({ since: '0' });
+  expect([(await plain.next())?.kind, await plain.next(200)]).toEqual(['put', undefined]);
+  expect(await bucket.history()).toMatchObject({ cutShort: false, shards: [{ shard: 0 }] });
+});
+
+test('a first copy does without marks on a node that rejects them', async () => {
+  const proxy = await scripted([refuse(400, 'invalid_argument'), respond(200, { events: [], cursor: 'c' })]);
+  expect((await proxy.client.bucket('any').watch({ since: '0' })).cursor).toBe('c');
+  expect(proxy.requests.map(({ url }) => url!.includes('marks=1'))).toEqual([true, false]);
+});
+
+test('a watch that reconnects outlasts an outage, but not its cursor', async () => {
+  const outage = refuse(503, 'quorum_not_met', { retryable: false });
+  const proxy = await scripted([respond(200, { events: [], cursor: 'c' }), outage, refuse(410, 'cursor_too_old')]);
+  using watch = await proxy.client.bucket('any').watch({ reconnect: true });
+  await expect(watch.next()).rejects.toMatchObject(notApplied('cursor_too_old'));
+});
+
 test('a watch ends when its bucket is dropped', async () => {
   const watch = await (await client.createBucket('dropped', { watch: true })).watch();
   await fetch(`${client.nodes[0]}/v1/buckets/dropped`, { method: 'DELETE' });

@@ -134,6 +134,8 @@ class Bucket {
 
   /// Needs the bucket property `watch`. Changes made after this call returns are delivered.
   [[nodiscard]] Outcome<Watch> watch(const WatchOptions& options = {}) const;
+  /// How far back a watch can begin, and the bytes that this takes.
+  [[nodiscard]] Outcome<History> history() const;
 
  private:
   friend class Client;

@@ -19,7 +19,7 @@ struct Value {
   std::string content_type{};
   std::string etag{};  ///< Without quotes.
   Metadata meta{};
-  /// Absent if the value never expires. Only gets, batches and scans return it.
+  /// Absent if the value never expires. Only gets, batches, scans and watches return it.
   std::optional<Expiry> expires{};
 };
 

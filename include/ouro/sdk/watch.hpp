@@ -18,18 +18,27 @@ namespace ouro::sdk {
 
 class Transport;
 
+using CommitTime = std::chrono::sys_time<std::chrono::microseconds>;
+
 struct WatchOptions {
   std::string prefix{};
   /// "now", "0" for all existing keys first, Watch::cursor() or Scan::since().
   std::string since = "now";
   bool values = false;  ///< Put events carry their values. Needs the permission to read.
+  bool old = false;    ///< Events carry what they replaced. Needs the bucket property `old_values`.
+  bool marks = false;  ///< Adds the events `listed` and `resolved`.
+  bool reconnect = false;  ///< During an outage, next() returns nothing instead of failing.
+  /// Instead of `since`, in a strong bucket: the changes from this time on.
+  std::optional<CommitTime> since_time{};
 };
 
 struct Event {
   enum class Kind : std::uint8_t {
     put,
     remove,
-    resync,  ///< Some changes are no longer known: scan the bucket. Later changes follow.
+    resync,    ///< Some changes are no longer known: scan the bucket. Later changes follow.
+    listed,    ///< With WatchOptions::marks: the first copy is complete.
+    resolved,  ///< With WatchOptions::marks: all changes up to `time` were delivered.
   };
 
   Kind kind = Kind::put;
@@ -39,6 +48,30 @@ struct Event {
   std::vector<Value> values{};  ///< Of a put, with WatchOptions::values. Several are siblings.
   /// In a set bucket, the member that was added (put) or removed.
   std::optional<std::string> member{};
+  std::optional<Expiry> expires{};  ///< Of a put.
+
+  // Only in the changes of a strong bucket:
+  std::optional<CommitTime> time{};
+  std::string txn{};           ///< The same in all events of one transaction.
+  std::string cause{};         ///< write, expiry, lease, restore or table_deleted.
+  std::optional<Value> old{};  ///< With WatchOptions::old, if the key existed.
+};
+
+struct HistoryExtent {
+  std::optional<CommitTime> oldest{};
+  std::uint64_t bytes = 0;
+  bool cut_short = false;  ///< Changes were removed early, for lack of space.
+};
+
+struct ShardHistory : HistoryExtent {
+  std::uint32_t shard = 0;
+  std::uint64_t first = 0, last = 0;      ///< Positions in its log.
+  std::optional<std::uint32_t> parent{};  ///< The shard that it split from.
+};
+
+/// An eventual bucket has no shards, and its figures are those of the node that responded.
+struct History : HistoryExtent {
+  std::vector<ShardHistory> shards{};
 };
 
 /// Long-polls from its cursor, and leaves a node that fails, is cut off or has too many watches.
@@ -60,7 +93,7 @@ class Watch {
  private:
   friend class Bucket;
 
-  Watch(std::shared_ptr<Transport> transport, std::string target, std::string since);
+  Watch(std::shared_ptr<Transport> transport, std::string target, const WatchOptions& options);
 
   bool closed() const;
   Outcome<void> poll(std::chrono::milliseconds wait);
@@ -73,6 +106,9 @@ class Watch {
   std::string before_events_;
   std::string after_events_;
   std::string ended_;  // the reason, once the server has ended the watch
+  bool marks_;
+  bool reconnect_;
+  bool copying_;  // a first copy asks for marks, because it then needs no snapshot
 };
 
 }  // namespace ouro::sdk

@@ -422,10 +422,20 @@ Outcome<Watch> Bucket::watch(const WatchOptions& options) const {
   std::string target = bucket_path("watch", name_) + "?feed=longpoll";
   add_parameter(target, "prefix", options.prefix);
   if (options.values) add_parameter(target, "values", "1");
-  Watch started(transport_, std::move(target), options.since);
+  if (options.old) add_parameter(target, "old", "1");
+  if (options.since_time && options.since != "now")
+    return invalid_call("a watch takes either `since` or `since_time`");
+  Watch started(transport_, std::move(target), options);
   // Turns "now" into a cursor before the caller goes on.
   if (const Outcome<void> polled = started.poll(Milliseconds(1)); !polled) return polled.error();
   return started;
+}
+
+Outcome<History> Bucket::history() const {
+  const Outcome<Response> response =
+      transport_->send({.target = bucket_path("history", name_), .sends_timeout = false});
+  if (!response) return response.error();
+  return decode_history(response->body);
 }
 
 Outcome<void> Bucket::change_members(std::string_view key, std::string_view field,

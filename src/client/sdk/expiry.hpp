@@ -1,8 +1,9 @@
-// TTLs and expiry times as the REST API writes them.
+// TTLs and times as the REST API writes them.
 #pragma once
 
 #include <ouro/sdk/outcome.hpp>
 #include <ouro/sdk/value.hpp>
+#include <ouro/sdk/watch.hpp>
 
 #include <optional>
 #include <string>
@@ -14,5 +15,8 @@ Outcome<void> check_ttl(const WriteOptions& options);
 
 /// Parses "2026-01-05T10:00:02.000Z". Nothing for empty text; fails with bad_response otherwise.
 Outcome<std::optional<Expiry>> parse_expiry(const std::string& text);
+/// The same, with three or six decimals.
+Outcome<std::optional<CommitTime>> parse_commit_time(const std::string& text);
+std::string commit_time_text(CommitTime time);
 
 }  // namespace ouro::sdk

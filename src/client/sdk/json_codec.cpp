@@ -34,14 +34,37 @@ Entry read_siblings(const Json& object) {
   return entry;
 }
 
+std::optional<CommitTime> read_time(const Json& object, const char* field) {
+  const auto time = parse_commit_time(text_of(object, field));
+  if (!time) throw std::invalid_argument(time.error().message);
+  return *time;
+}
+
+HistoryExtent read_extent(const Json& object) {
+  return {read_time(object, "oldest"), object.at("bytes").get<std::uint64_t>(),
+          object.at("short").get<bool>()};
+}
+
+Event::Kind event_kind(const std::string& name) {
+  if (name == "listed") return Event::Kind::listed;
+  if (name == "resolved") return Event::Kind::resolved;
+  return name == "delete" ? Event::Kind::remove : Event::Kind::put;
+}
+
 Event read_event(const Json& object) {
-  Event event{text_of(object, "event") == "delete" ? Event::Kind::remove : Event::Kind::put,
-              bytes_of(object, "key"), text_of(object, "etag"), text_of(object, "context")};
+  Event event{event_kind(text_of(object, "event")), bytes_of(object, "key"),
+              text_of(object, "etag"), text_of(object, "context")};
   if (object.contains("values"))
     event.values = read_siblings(object).values;
   else if (object.contains("value") || object.contains("value_base64"))
     event.values.push_back(read_value(object));
   if (object.contains("member")) event.member = text_of(object, "member");
+  if (const auto expires = read_time(object, "expires"))
+    event.expires = std::chrono::floor<Expiry::duration>(*expires);
+  event.time = read_time(object, "time");
+  event.txn = text_of(object, "txn");
+  event.cause = text_of(object, "cause");
+  if (object.contains("old")) event.old = read_value(object.at("old"));
   return event;
 }
 
@@ -256,6 +279,21 @@ Outcome<WatchPage> decode_watch_page(std::string_view body) {
     for (const Json& event : array_of(object, "events")) page.events.push_back(read_event(event));
     if (object.value("resync", false)) page.events.push_back({Event::Kind::resync});
     return page;
+  });
+}
+
+Outcome<History> decode_history(std::string_view body) {
+  return decode<History>(body, [](const Json& object) {
+    History history{read_extent(object)};
+    for (const Json& each : object.value("shards", Json::array())) {
+      ShardHistory shard{read_extent(each)};
+      each.at("shard").get_to(shard.shard);
+      each.at("first").get_to(shard.first);
+      each.at("last").get_to(shard.last);
+      if (each.contains("parent")) shard.parent = each.at("parent").get<std::uint32_t>();
+      history.shards.push_back(shard);
+    }
+    return history;
   });
 }
 

@@ -85,6 +85,7 @@ Outcome<IndexStatus> decode_index(std::string_view body);
 Outcome<std::vector<IndexStatus>> decode_indexes(std::string_view body);
 Outcome<MembersPage> decode_members_page(std::string_view body);
 Outcome<WatchPage> decode_watch_page(std::string_view body);
+Outcome<History> decode_history(std::string_view body);
 Outcome<std::vector<BatchItemResult>> decode_batch_results(std::string_view body);
 Outcome<TransactionResult> decode_transaction_result(std::string_view body);
 /// The hexadecimal "lease" or "token" of a response.

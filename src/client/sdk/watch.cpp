@@ -1,10 +1,12 @@
 #include <ouro/sdk/watch.hpp>
 
+#include "client/sdk/expiry.hpp"
 #include "client/sdk/json_codec.hpp"
 #include "client/sdk/target.hpp"
 #include "client/sdk/transport.hpp"
 
 #include <algorithm>
+#include <thread>
 #include <utility>
 
 namespace ouro::sdk {
@@ -14,18 +16,34 @@ namespace {
 constexpr Milliseconds poll_time_min{100};
 // Bounds the time that it takes to notice a node that hangs.
 constexpr Milliseconds poll_time_max = std::chrono::seconds(10);
+constexpr Milliseconds reconnect_pause{500};
 
 Failure watch_closed() {
   return {Failure::Kind::not_applied, "watch_closed", "the watch or its client was closed"};
 }
 
+bool is_outage(const Failure& failure) {
+  if (failure.status == 0)
+    return failure.code == "unreachable" || failure.code == "connection_lost" ||
+           failure.code == "timeout";
+  return failure.status == 408 || failure.status == 421 || failure.status == 429 ||
+         failure.status >= 500;
+}
+
+bool is_mark(const Event& event) {
+  return event.kind == Event::Kind::listed || event.kind == Event::Kind::resolved;
+}
+
 }  // namespace
 
-Watch::Watch(std::shared_ptr<Transport> transport, std::string target, std::string since)
+Watch::Watch(std::shared_ptr<Transport> transport, std::string target, const WatchOptions& options)
     : transport_(std::move(transport)),
       target_(std::move(target)),
       client_closes_(transport_->closes()),
-      after_events_(std::move(since)) {}
+      after_events_(options.since_time ? commit_time_text(*options.since_time) : options.since),
+      marks_(options.marks),
+      reconnect_(options.reconnect),
+      copying_(options.since == "0") {}
 
 bool Watch::closed() const { return *closed_ || transport_->closes() != client_closes_; }
 
@@ -36,7 +54,9 @@ Outcome<std::optional<Event>> Watch::next(Milliseconds wait) {
   Milliseconds left = wait;
   while (events_.empty() && ended_.empty()) {
     const Outcome<void> polled = poll(std::clamp(left, poll_time_min, poll_time_max));
-    if (!polled) {
+    if (!polled && reconnect_ && is_outage(polled.error())) {
+      std::this_thread::sleep_for(std::min(left, reconnect_pause));
+    } else if (!polled) {
       Failure failure = polled.error();
       // The first poll was valid, so the bucket has changed between two polls.
       if (failure.code == "invalid_argument") failure.code = "watch_ended";
@@ -57,13 +77,19 @@ Outcome<void> Watch::poll(Milliseconds wait) {
   Request request{.target = target_, .hold = wait, .long_poll = true, .sends_timeout = false};
   add_parameter(request.target, "timeout", std::to_string(wait.count()));
   add_parameter(request.target, "since", after_events_);
+  if (marks_ || copying_) add_parameter(request.target, "marks", "1");
   request.cancelled = [this] { return closed(); };
   const Outcome<Response> response = transport_->send(request);
   if (closed()) return watch_closed();
+  // Nodes before 0.6.0 reject marks.
+  if (!response && response.error().status == 400 && !marks_ && std::exchange(copying_, false))
+    return poll(wait);
   if (!response) return response.error();
   Outcome<WatchPage> page = decode_watch_page(response->body);
   if (!page) return page.error();
   events_ = std::move(page->events);
+  if (std::ranges::count(events_, Event::Kind::listed, &Event::kind) > 0) copying_ = false;
+  if (!marks_) std::erase_if(events_, is_mark);
   before_events_ = std::exchange(after_events_, std::move(page->cursor));
   ended_ = std::move(page->ended);
   return {};

@@ -3,6 +3,7 @@ from .async_bucket import AsyncBucket
 from .bucket import Bucket
 from .client import AsyncClient, Client
 from .errors import Error, NotApplied, OutcomeUnknown
+from .history import History, ShardHistory
 from .indexes import Index
 from .lease import AsyncLease, Lease
 from .lock import AsyncLock, Lock
@@ -16,7 +17,8 @@ from .values import DELETE, KEEP, Change, Deleted, Entry, Value, WriteOptions, W
 
 __all__ = [
     "AsyncBucket", "AsyncClient", "AsyncLease", "AsyncLock", "AsyncMembers", "AsyncQuery", "AsyncScan", "AsyncWatch",
-    "Bucket", "Change", "Client", "Compare", "DELETE", "Deleted", "Entry", "Error", "Event", "Index", "Item", "KEEP",
-    "KeyRange", "Lease", "Lock", "Match", "Members", "NotApplied", "Op", "OutcomeUnknown", "Query", "Result", "Scan",
-    "Totals", "TransactionResult", "Updated", "Value", "Watch", "WriteOptions", "Written", "path",
+    "Bucket", "Change", "Client", "Compare", "DELETE", "Deleted", "Entry", "Error", "Event", "History", "Index", "Item",
+    "KEEP", "KeyRange", "Lease", "Lock", "Match", "Members", "NotApplied", "Op", "OutcomeUnknown", "Query", "Result",
+    "Scan", "ShardHistory", "Totals", "TransactionResult", "Updated", "Value", "Watch", "WriteOptions", "Written",
+    "path",
 ]

@@ -6,6 +6,8 @@ from ._transport import Request, Transport
 from ._wire import Json, bucket_path
 from .errors import Error, NotApplied, OutcomeUnknown
 
+OMITTED_DEFAULTS = {"quota": 0, "history": 0, "history_mib": 0, "old_values": False, "aws_settings": "enforce"}
+
 
 def _satisfies(name: str, present: object, wanted: object) -> bool:
     if name == "shards" and isinstance(present, int) and isinstance(wanted, int):
@@ -17,7 +19,7 @@ async def _is_configured(transport: Transport, name: str, properties: Json, time
     request = Request("GET", bucket_path("buckets", name), sends_timeout=False, timeout=timeout)
     response = await transport.send(request)
     with request.decoding():
-        present = {"quota": 0, **response.json()}  # a node omits a quota of 0
+        present = {**OMITTED_DEFAULTS, **response.json()}
         if not present["configured"]:
             return False
     if others := [each for each, value in properties.items() if not _satisfies(each, present.get(each), value)]:

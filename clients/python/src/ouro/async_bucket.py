@@ -6,6 +6,7 @@ import json
 import math
 import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
+from datetime import datetime
 from decimal import Decimal
 from typing import Any
 
@@ -17,6 +18,7 @@ from ._types import (as_json, decimal_text, encode_json, field_path, member_bodi
                      require_untyped)
 from ._wire import Json, bare_etag, bucket_path, bytes_of, decode_meta_name, encode_meta_name, time_of, ttl_of, value_of
 from .errors import Error, NotApplied, OutcomeUnknown
+from .history import History, read_history
 from .indexes import Index, create_index, drop_index, index_definition, list_indexes, read_index
 from .members import AsyncMembers
 from .operations import Compare, Op, Result, TransactionResult
@@ -238,10 +240,15 @@ class AsyncBucket:
     async def drop_index(self, name: str, *, timeout: float | None = None) -> None:
         await drop_index(self._transport, self.name, name, timeout)
 
-    async def watch(self, prefix: Data = b"", *, since: str = "now", values: bool = False,
+    async def watch(self, prefix: Data = b"", *, since: str | datetime = "now", values: bool = False,
+                    old: bool = False, marks: bool = False, reconnect: bool = False,
                     timeout: float | None = None) -> AsyncWatch:
-        watch = AsyncWatch(self._transport, bucket_path("watch", self.name), prefix, since, values, timeout)
+        watch = AsyncWatch(self._transport, bucket_path("watch", self.name), prefix, since, values, timeout,
+                           old=old, marks=marks, reconnect=reconnect)
         return await watch._start()
+
+    async def history(self, *, timeout: float | None = None) -> History:
+        return await read_history(self._transport, self.name, timeout)
 
     def _read_request(self, key: Data, consistency: str, timeout: float | None) -> Request:
         return Request("GET", self._key_path, {"key": to_bytes(key), "consistency": consistency},

@@ -1,6 +1,7 @@
 """The operations on the keys of one bucket, as blocking calls."""
 import math
 from collections.abc import Callable, Iterable, Sequence
+from datetime import datetime
 from decimal import Decimal
 from typing import Any
 
@@ -10,6 +11,7 @@ from ._transport import Transport
 from ._wire import bucket_path
 from .async_bucket import AsyncBucket
 from .errors import Error
+from .history import History
 from .indexes import Index
 from .members import Members
 from .operations import Compare, Op, Result, TransactionResult
@@ -212,14 +214,23 @@ class Bucket:
         """Also succeeds if the index does not exist."""
         run(self._core.drop_index(name, timeout=timeout))
 
-    def watch(self, prefix: Data = b"", *, since: str = "now", values: bool = False,
+    def watch(self, prefix: Data = b"", *, since: str | datetime = "now", values: bool = False,
+              old: bool = False, marks: bool = False, reconnect: bool = False,
               timeout: float | None = None) -> Watch:
         """Delivers the changes made after this call returns. The bucket needs the property `watch`.
 
         `since` may also be "0" for all existing keys first, Watch.cursor or Scan.since. With `values`, which needs
         the permission to read, put events carry their values. The timeout bounds the retries of each poll.
+
+        With `reconnect`, the open watch waits through outages instead of raising. `marks` adds the events "listed" and
+        "resolved". In a strong bucket, `since` may be a time, and `old` adds the replaced values.
         """
-        return Watch(self._transport, bucket_path("watch", self.name), prefix, since, values, timeout)
+        return Watch(self._transport, bucket_path("watch", self.name), prefix, since, values, timeout,
+                     old=old, marks=marks, reconnect=reconnect)
+
+    def history(self, *, timeout: float | None = None) -> History:
+        """How far back a watch can begin, and the bytes that this takes."""
+        return run(self._core.history(timeout=timeout))
 
 
 def core_of(bucket: Bucket) -> AsyncBucket:

@@ -21,8 +21,14 @@ export interface BucketProperties {
   ttl?: number;
   /** In bytes. */
   quota?: number;
+  /** How long changes are retained, in seconds. */
+  history?: number;
+  history_mib?: number;
+  old_values?: boolean;
   [property: string]: string | number | boolean | Record<string, number> | undefined;
 }
+
+const OMITTED_DEFAULTS = { quota: 0, history: 0, history_mib: 0, old_values: false, aws_settings: 'enforce' };
 
 /** Makes objects, such as `regions`, comparable whatever the order of their fields. */
 function canonical(value: unknown): string {
@@ -55,9 +61,8 @@ export async function createBucket(
 ): Promise<void> {
   const path = bucketPath('buckets', name);
   const isConfigured = async () => {
-    const present = await readProperties(transport, name, options);
+    const present: BucketProperties = { ...OMITTED_DEFAULTS, ...(await readProperties(transport, name, options)) };
     if (!present.configured) return false;
-    present.quota ??= 0; // a node omits it
     const others = Object.keys(properties).filter(
       (each) => properties[each] !== undefined && !satisfies(each, present[each], properties[each]),
     );

@@ -28,7 +28,7 @@ constexpr Duration lost_time = 10s;
 
 WallTime expiry_of_entries(const std::vector<PageValue>& live, cluster::BucketType type,
                            WallTime now) {
-  if (!etag_needs_records(type)) return last_expiry(live);
+  if (!etag_needs_records(type)) return key_expiry(live);
   const Result<std::optional<FoundValue>> counter = rendered_records(live, now);
   return counter && *counter ? (*counter)->expires : 0;
 }
@@ -414,7 +414,7 @@ KeyChange ChangeReader::change_of(MergedKey key, const DotSet& seen) const {
   context.add(live);
   event.context =
       encode_context(hash64(key.data_key), client_context(context, live), view_->founding_mark());
-  const WallTime expires = last_expiry(key.live);
+  const WallTime expires = key_expiry(key.live);
   const std::optional<ListItem> item = list_item(std::move(key), properties().conflicts, wall);
   event.exists = item.has_value();
   if (!item) return change;

@@ -44,7 +44,7 @@ Task<NewsByArc> ask_replicas(FeedContext& context, std::shared_ptr<const cluster
                              ChangesOrder order);
 
 /// When the last of `values` expires; 0 if one never does.
-WallTime last_expiry(const auto& values) {
+WallTime key_expiry(const auto& values) {
   WallTime last = 0;
   for (const auto& value : values) {
     if (value.expires == 0) return 0;

@@ -40,7 +40,7 @@ ChangeEvent event_with_values(std::string key, Found found) {
   event.siblings = static_cast<unsigned>(found.values.size());
   if (event.exists) event.etag = found.values.front().etag;
   event.context = std::move(found.context);
-  event.expires = last_expiry(found.values);
+  event.expires = key_expiry(found.values);
   event.values = std::move(found.values);
   return event;
 }

@@ -67,7 +67,7 @@ struct ArcLedger {
   std::map<NodeId, OwnerRecord> peers;
   DotSet
       trimmed;  ///< Dots whose rows of the dot log were removed, are only retained, or never were.
-  RetainedLog retained{};
+  RetainedRows retained{};
   DotSet measured;  ///< Dots whose rows are counted below.
   std::uint64_t log_rows = 0;
   std::uint64_t log_bytes = 0;

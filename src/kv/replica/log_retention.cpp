@@ -78,7 +78,7 @@ std::optional<BucketTag> RetentionPolicy::retained_as(ArcId arc,
   return tag;
 }
 
-void RetainedLog::add(LogSegment rows) {
+void RetainedRows::add(LogSegment rows) {
   const std::uint64_t full = std::max(log_segment_bytes_least, bytes_ / log_segments_least);
   bytes_ += segment_bytes(rows);
   const auto later = std::ranges::upper_bound(segments_, rows.first, {}, &LogSegment::first);
@@ -92,7 +92,7 @@ void RetainedLog::add(LogSegment rows) {
   if (!rows.bytes.empty()) open->last = std::max(open->last, rows.last);
 }
 
-void RetainedLog::remove(const DotSet& dots, const std::set<BucketTag>& tags) {
+void RetainedRows::remove(const DotSet& dots, const std::set<BucketTag>& tags) {
   const auto segment = std::ranges::find(segments_, dots, &LogSegment::dots);
   if (segment == segments_.end()) return;
   for (const BucketTag tag : tags)

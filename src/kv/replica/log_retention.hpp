@@ -62,7 +62,7 @@ struct LogSegment {
 };
 
 /// The retained rows of one arc. It is rebuilt from the log after a restart or a move.
-class RetainedLog {
+class RetainedRows {
  public:
   /// Rows stay up to this much longer than their retention.
   static constexpr Duration segment_time = std::chrono::minutes(5);
@@ -97,7 +97,7 @@ struct RetentionPlan {
   std::map<BucketTag, Instant> short_until;
 };
 
-using RetainedLogs = std::map<ArcId, const RetainedLog*>;
+using RetainedLogs = std::map<ArcId, const RetainedRows*>;
 
 /// Removes what has expired, and then the oldest rows of each bucket that exceeds its bound. The
 /// largest of the buckets that share `shared_bytes` yield first.

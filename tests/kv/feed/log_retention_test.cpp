@@ -58,7 +58,7 @@ struct Log {
 
   RetentionPolicy policy = policy_at(level_of(Feature::history));
   LogSummary summary;
-  RetainedLog retained;
+  RetainedRows retained;
 };
 
 }  // namespace

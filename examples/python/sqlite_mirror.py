@@ -70,6 +70,7 @@ class SqliteMirror:
             self._db.execute("DELETE FROM items WHERE key = ? AND member = ?", name)
         elif event.kind == "listed":
             self._db.execute("DELETE FROM items WHERE copy < ?", (copy,))
+            self._db.commit()
 
     def _commit(self, cursor: str) -> None:
         # An eventual bucket sends no event when a key expires.

@@ -6,7 +6,6 @@
 #include "client/sdk/transport.hpp"
 
 #include <algorithm>
-#include <thread>
 #include <utility>
 
 namespace ouro::sdk {
@@ -55,7 +54,7 @@ Outcome<std::optional<Event>> Watch::next(Milliseconds wait) {
   while (events_.empty() && ended_.empty()) {
     const Outcome<void> polled = poll(std::clamp(left, poll_time_min, poll_time_max));
     if (!polled && reconnect_ && is_outage(polled.error())) {
-      std::this_thread::sleep_for(std::min(left, reconnect_pause));
+      back_off(1, TimePoint::max(), std::min(left, reconnect_pause));
     } else if (!polled) {
       Failure failure = polled.error();
       // The first poll was valid, so the bucket has changed between two polls.

@@ -25,6 +25,7 @@ export interface BucketProperties {
   history?: number;
   history_mib?: number;
   old_values?: boolean;
+  aws_settings?: 'enforce' | 'record';
   [property: string]: string | number | boolean | Record<string, number> | undefined;
 }
 

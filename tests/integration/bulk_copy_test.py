@@ -35,8 +35,8 @@ class BulkCopyTest(unittest.TestCase):
         logged = float(receiver.node.ask("GET", "/metrics").body.split(series)[1].split()[0])
         receiver.stop(signal.SIGKILL)
         receiver.start()
-        self.assertGreater(sum(file.stat().st_size for file in receiver.directory.glob(f"{database}/*.val")),
-                           0.9 * KEYS * SIZE)
+        files = [file for file in (receiver.directory / database).iterdir() if file.suffix in (".sst", ".val")]
+        self.assertGreater(sum(file.stat().st_size for file in files), 0.9 * KEYS * SIZE)
         cluster.wait_until(lambda: receiver.node.get("k0").status == 200, 30, "the bucket is readable")
         self.assertEqual([key for key in values if receiver.node.get(key, query=query).body != values[key]], [])
         return logged / (KEYS * SIZE)

@@ -244,12 +244,13 @@ class Process:
         self.arguments = ["serve", "--name", name, "--data-dir", str(self.directory),
                           "--http-port", str(port), "--peer-port", str(port + 1), "--loops", "1"]
         self.environment = {}
+        self.binary = None  # another than the one under test
         self.process = None
 
     def launch(self, *more):
         """Starts it without waiting."""
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([OURO, *self.arguments, *more], stdout=log, stderr=log,
+            self.process = subprocess.Popen([self.binary or OURO, *self.arguments, *more], stdout=log, stderr=log,
                                             env={**os.environ, **self.environment})
 
     def start(self, *more):

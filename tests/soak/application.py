@@ -27,6 +27,9 @@ class Application:
     ledger_type = Registers
     indexed = False  # by the field `group`
     uses_aws_keys = False
+    history = ""  # properties that need feature level 6
+    mirrored = False
+    restorable = False  # to a moment: it has history, and its writes reach a majority in the follower's region
     keys = 100
 
     def __init__(self, cluster, suffix=""):
@@ -143,7 +146,7 @@ class Application:
         # While the application writes, a key can move between the groups that are queried in turn.
         parts = [("keys", self.contents)] + [("index", self.indexed_contents)] * (self.indexed and not cluster.round)
         for part, read_all in parts:
-            what = f"the {'restored ' * bool(backup)}{part} of {self.name} in {region}"
+            what = f"the {part} of {self.name} " + (f"restored to {backup.what}" if backup else f"in {region}")
             cluster.report.guard(what, lambda: compare(what, read_all))
 
     def check_and_drop(self):

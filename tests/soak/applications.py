@@ -13,6 +13,7 @@ from ledger import Counters
 from report import Failure
 
 TTLS = (None, 20, 3600)
+HISTORY = "history=24h"
 
 
 class Files(Application):
@@ -40,6 +41,8 @@ class Files(Application):
 
 class Sessions(Application):
     properties = "conflict=lww"
+    history = HISTORY
+    mirrored = restorable = True
     keys = 500
 
     def step(self):
@@ -51,6 +54,8 @@ class Sessions(Application):
 class Tags(Application):
     """The ledger has a key for each member."""
     properties = "type=set"
+    history = HISTORY
+    restorable = True
     keys = 5
 
     def step(self):
@@ -67,6 +72,8 @@ class Tags(Application):
 class Bank(Application):
     """Transfers between accounts, in the bucket whose shards double."""
     properties = "conflict=strong shards=1 watch=true"
+    history = f"{HISTORY} old_values=true"
+    mirrored = restorable = True
     ledger_type, decode, keys = Counters, int, 500
 
     def prepare(self):
@@ -88,6 +95,8 @@ class Bank(Application):
 
 class Customers(Application):
     properties = "conflict=strong shards=2 watch=true"
+    history = HISTORY
+    mirrored = restorable = True
     indexed, keys = True, 300
 
     def prepare(self):
@@ -138,6 +147,8 @@ class TypeScriptApplication(Application):
 
 class Profiles(TypeScriptApplication):
     properties = "type=document watch=true"
+    history = HISTORY
+    mirrored = True
     indexed = True
 
     def step(self):
@@ -162,6 +173,8 @@ class Views(TypeScriptApplication):
 class Logs(Application):
     """Plain HTTP through the balancer. It uses the default sloppy quorum, and therefore writes each key only once."""
     properties = "watch=true"
+    history = HISTORY
+    mirrored = True
 
     def prepare(self):
         self.node = Node("balancer", "127.0.0.1", self.cluster.balancer.port, self.cluster.tls, self.token)
@@ -188,7 +201,8 @@ class Logs(Application):
 class Orders(Application):
     """boto3 with its default retries, through the balancer."""
     properties = "conflict=strong type=dynamodb shards=2"
-    indexed = uses_aws_keys = True
+    history = HISTORY
+    indexed = uses_aws_keys = restorable = True
 
     @functools.cache
     def connect(self, cluster, balancer=None):
@@ -200,6 +214,12 @@ class Orders(Application):
     def prepare(self):
         self.table = dynamodb.create_table(self.connect(self.cluster), self.name, {"id": "S"}, {"group": "S"},
                                            GlobalSecondaryIndexes=[dynamodb.index("by-group", "group")])
+
+    def enable_stream(self):
+        self.table.reload()
+        if not self.table.latest_stream_arn:
+            self.table.update(StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"})
+        self.table.wait_until_exists(WaiterConfig={"Delay": 1})
 
     @staticmethod
     def send(operation, *arguments, **request):

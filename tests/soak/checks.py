@@ -11,6 +11,9 @@ REPLICAS = 3  # in each region
 CALL_SECONDS, ATTEMPT_SECONDS = 30, 5  # the clients' defaults; the last attempt may start at the end of the timeout
 CONNECTIONS_MAX = 32
 MEMTABLES = 4
+SKEW_SECONDS = 20  # the error of a wrong clock
+STAMP_SECONDS = 0.5  # the error that nodes tolerate in a correct one
+LOSS_SECONDS = 15  # of changes, when the follower is lost with its cluster: three of its intervals
 CORRUPT, EMPTY = r'msg="[^"]*corrupt', "code=replacing"  # what a node logs about such a volume
 LAYOUT_ADVICE = ("no_arbiter",)  # true of every cluster of exactly two regions
 
@@ -51,6 +54,28 @@ def availability(call, outages):
 def same_contents(copy, source):
     return [f"{key} is {copy.get(key, 'absent')} in the copy, and {source.get(key, 'absent')} in the bucket"
             for key in sorted({*copy, *source}) if copy.get(key) != source.get(key)]
+
+
+def unexpired(contents, expiries, now):
+    return {key: values for key, values in contents.items() if not expiries.get(key) or expiries[key].timestamp() > now}
+
+
+def restorable(intervals, until, strong):
+    """No fault of the soak justifies a gap in a strong bucket. An eventual one has gaps while it cannot be read."""
+    if not intervals:
+        return ["no moment is restorable"]
+    lag = until - intervals[-1][1]
+    gaps = [f"a gap of {later[0] - earlier[1]:.1f} s" for earlier, later in itertools.pairwise(intervals) if strong]
+    return gaps + [f"the last interval ends {lag:.1f} s too early"] * (lag > 0)
+
+
+def with_clock_error(call, skews):
+    """The true times that a span of commit stamps can stand for."""
+    def widened(seconds):
+        return Call(call.what, call.began - seconds, call.ended + seconds)
+
+    widest = widened(SKEW_SECONDS + STAMP_SECONDS)
+    return widest if outages_during(widest, skews) else widened(STAMP_SECONDS)
 
 
 def balanced(accounts):

@@ -6,7 +6,7 @@ import time
 
 import checks
 from harness import AUTOPILOT, DISK_SOURCE, ouro, run_ouro, tls_context, tool
-from machine import Machine
+from machine import CLOCK_SOURCE, Machine
 from network import CONNECT_SOURCE, Balancer
 from report import Failure, Repeater
 from schedule import HOME
@@ -30,10 +30,10 @@ class Deployment(contextlib.ExitStack):
         self.security, self.ca_file = root / "security", str(root / "security/ca.crt")
         self.security_mutex = threading.RLock()
         self.strong_placement = ["regions=eu:3,us:2", "home=eu"] if len(self.regions) > 1 else []
-        self.outages, self.conversions, self.credentials, self.clients = [], [], {}, {}
+        self.outages, self.conversions, self.skews, self.credentials, self.clients = [], [], [], {}, {}
         self.round, self.epoch, self.strong_buckets = None, 0, []
         self.local("security", "init", "--dir", self.security)
-        source = (DISK_SOURCE + CONNECT_SOURCE).encode()
+        source = (DISK_SOURCE + CONNECT_SOURCE + CLOCK_SOURCE).encode()
         tool("cc", "-shared", "-fPIC", "-x", "c", "-", "-o", root / "preload.so", input=source)
         self.tls, self.token = tls_context(self.ca_file), (self.security / "admin.token").read_text().strip()
         self.machines = {name: Machine(name, region, root, self.tls, self.token) for name, region in regions.items()}
@@ -158,6 +158,14 @@ class Deployment(contextlib.ExitStack):
         send("PUT", f"roles/{name}", grants=[{"bucket": name, "verbs": verbs}, {"verbs": ["route"]}])
         send("PUT", f"users/{name}", roles=[name])
         self.credentials[name] = send("POST", "tokens", user=name, aws=aws).json()
+
+    def add_service_user(self, name, *grants):
+        """Returns the file with its token."""
+        token_file = self.security / f"{name}.token"
+        self.insist("role", "set", name, *grants)
+        self.insist("user", "set", name, name)
+        self.insist("token", "create", name, "--file", token_file)
+        return token_file
 
     def client(self, token=None, region=HOME):
         """With two regions it does not discover the other, whose reads could miss its writes."""

@@ -117,6 +117,17 @@ def slow_disk(cluster, event, machine):
     machine.slow.unlink()
 
 
+def clock_skew(cluster, event, machine):
+    """The clock is wrong in one direction, and then in the other. This is no outage."""
+    directions = [(checks.SKEW_SECONDS, "ahead"), (-checks.SKEW_SECONDS, "behind")]
+    with cluster.during(cluster.skews, machine.name):
+        for seconds, word in random.Random(event.seed).sample(directions, 2):
+            machine.set_skew(seconds)
+            cluster.expect_reported(machine.name, f"{word}.*clock_skew")
+            time.sleep(event.seconds / 2)
+        machine.set_skew(0)
+
+
 def hung_disk(cluster, event, machine):
     with cluster.outage(machine.name):
         machine.hanging.touch()

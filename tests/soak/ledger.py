@@ -79,3 +79,25 @@ class Counters(Ledger):
         total = sum(write.value for write in certain)
         return range(total + sum(min(write.value, 0) for write in possible),
                      total + sum(max(write.value, 0) for write in possible) + 1)
+
+
+class StreamCopy:
+    """A table as its stream's records describe it. A record may be repeated, but not changed, lost or overtaken."""
+
+    def __init__(self, contents):
+        self.contents, self.sequences, self.seen, self.repeats = contents, {}, set(), 0
+
+    def apply(self, key, sequence, old, new):
+        """Returns the record's problems. An absent image is None."""
+        record = key, sequence, old, new
+        if record in self.seen:
+            self.repeats += 1
+            return []
+        self.seen.add(record)
+        if sequence <= self.sequences.get(key, -1):
+            return [f"a new record {sequence} of {key} follows {self.sequences[key]}"]
+        self.sequences[key] = sequence
+        previous, = self.contents.pop(key, [None])
+        if new is not None:
+            self.contents[key] = [new]
+        return [f"record {sequence} of {key} replaces {old}, but the item was {previous}"] * (old != previous)

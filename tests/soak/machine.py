@@ -5,6 +5,7 @@ import pathlib
 import re
 import shutil
 import signal
+import struct
 import threading
 import time
 
@@ -14,6 +15,28 @@ from report import Failure
 
 STOP_SECONDS = 60
 FILE_AGE_MIN = 5  # seconds; a younger file may be unfinished
+# Adds the seconds in the file SKEW to the wall clock. The file is mapped, so reading the clock needs no system call.
+CLOCK_SOURCE = """
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <time.h>
+static const volatile long* skew;
+static int (*read_clock)(clockid_t, struct timespec*);
+__attribute__((constructor)) static void map_skew(void) {
+  int file = open(getenv("SKEW"), O_RDONLY);
+  skew = mmap(NULL, sizeof *skew, PROT_READ, MAP_SHARED, file, 0);
+  if (skew == MAP_FAILED) abort();
+  close(file);
+  read_clock = dlsym(RTLD_NEXT, "clock_gettime");
+}
+int clock_gettime(clockid_t clock, struct timespec* now) {
+  if (!read_clock) return syscall(SYS_clock_gettime, clock, now);
+  int result = read_clock(clock, now);
+  if (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE) now->tv_sec += *skew;
+  return result;
+}
+"""
 
 
 class Machine(Process):
@@ -26,17 +49,24 @@ class Machine(Process):
         self.url, self.peer = f"https://{self.host}:{self.node.port}", f"{self.host}:{self.node.port + 1}"
         self.arguments[self.arguments.index("--loops") + 1] = str(checks.LOOPS)
         self.volume, self.hanging, self.slow = (root / f"{name}.{suffix}" for suffix in ("volume", "hanging", "slow"))
+        self.skew = root / f"{name}.skew"
         self.environment = {"OURO_BIND": self.host, "OURO_REGION": region, "HANGING": self.hanging, "SLOW": self.slow,
-                            "FULL": root / f"{name}.full"}
+                            "FULL": root / f"{name}.full", "SKEW": self.skew}
         self.mutex = threading.RLock()  # guards `process`
         self.connections = threading.local()
         self.serving = self.may_exit = False
         self.peak_memory = self.log_position = 0
         self.kills = 0  # since the last shutdown
         self.log.touch()
+        self.skew.touch()
+        self.set_skew(0)
         self.directory.mkdir(0o700)
         self.volume.mkdir(0o700)
         self.mount()
+
+    def set_skew(self, seconds):
+        with self.skew.open("r+b") as file:  # truncating it would crash the node
+            file.write(struct.pack("l", seconds))
 
     def mount(self):
         tool("mount", "--bind", self.volume, self.directory)

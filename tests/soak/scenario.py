@@ -7,15 +7,20 @@ import checks
 import double_faults
 import events
 import healing
-import pending
 import tenant_events
-from copies import Backups, Mirror
-from deployment import MEMORY_MIB, MEMTABLE_MIB
+from backups import Backups
+from deployment import MEMORY_MIB, MEMTABLE_MIB, Deployment
+from follower import Follower
+from mirrors import TIMEOUT_SECONDS, Mirror, following
 from report import in_parallel
+from schedule import HOME
+from trigger import Trigger
 
 BACKUP_PAUSE = 60
 CALLS_MIN = 10
 REPORTED_CRASHES = 3
+FEATURE_LEVEL = 6
+LOAD_SECONDS = 10  # between the steps of an upgrade, and before the cluster is lost
 
 
 def event_function(kind):
@@ -27,22 +32,37 @@ class Scenario:
         self.cluster, self.plan, self.options, self.report = cluster, plan, cluster.options, cluster.report
         self.applications = [applications.ALL[name](cluster) for name in self.options.applications]
         self.backups = Backups(cluster)
+        self.follower, self.consumers = None, []  # the consumers are the follower and the trigger
 
     def run(self):
         """Only a failed set-up ends the run. A cluster that does not heal ends the rounds."""
         cluster = self.cluster
         self.deploy()
         mirrors = [Mirror(each) for each in self.applications if each.watched]
-        with cluster.repeating(*((f"the mirror of {each.application.name}", each.step, 2) for each in mirrors)):
-            if "first_copy" in pending.skipped(self.options.pending):
-                self.check_mirrors(mirrors)
-            with cluster.repeating(*self.workloads()):
+        if self.options.upgrade_from:
+            with following(cluster, mirrors), cluster.repeating(*self.workloads(), self.backup_job()):
+                self.upgrade()
+        self.enable_history()
+        mirrors += [Mirror(each) for each in self.applications if each.mirrored and not each.watched]
+        paused = self.new_mirrors()
+        for mirror in paused:
+            mirror.catch_up("completes its first copy")
+        self.check_data()  # measures the live data
+        with following(cluster, mirrors):
+            peak_disk = "peak disk", lambda: self.report.check("peak disk", self.disk_problems()), 5
+            with cluster.repeating(*self.workloads(), self.backup_job(), peak_disk):
                 self.report.guard("all rounds run", self.run_rounds)
             cluster.round = None
             if not self.backups.completed:
                 self.backups.step()
             self.report.say("the applications have stopped")
             self.check_mirrors(mirrors)
+        self.check_at_rest()
+        self.check_full_outage(paused)
+        self.check_restores(self.lose_cluster())
+
+    def check_at_rest(self):
+        cluster = self.cluster
         self.check_calls()
         cluster.expect("the replicas are equal", self.differing_replicas)
         cluster.expect("the disk keeps its bound", self.disk_problems)
@@ -50,11 +70,43 @@ class Scenario:
         self.report.say(f"peak memory {max(each.peak_memory for each in cluster.running()) >> 20} MiB; "
                         f"files {sum(map(self.stored_bytes, cluster.running())) >> 20} MiB "
                         f"for {self.live_bytes() >> 20} MiB of values")
-        self.report.guard("the cluster restarts", self.restart_all)
-        cluster.close()
-        self.backups.check_restore(self.applications)
+
+    def check_full_outage(self, paused):
+        """The mirrors have read nothing since before the first round."""
+        resumed = [each for each in paused if self.report.guard(f"{each.name} resumes", each.resume)]
+        for mirror in resumed:
+            mirror.catch_up("catches up after its pause")
+        with following(self.cluster, resumed):
+            self.report.guard("the cluster restarts", self.restart_all)
+            self.write_briefly()
+            self.check_mirrors(resumed)
+        for consumer in self.consumers:
+            consumer.check_caught_up()
+
+    def write_briefly(self):
+        with self.cluster.repeating(*self.workloads()):
+            time.sleep(LOAD_SECONDS)
+
+    def lose_cluster(self):
+        """Kills the follower and all nodes right after the last writes. Returns the time."""
+        self.write_briefly()
+        lost_at = time.monotonic()
+        if self.follower:
+            self.follower.service.kill()
+        self.cluster.close()
+        self.report.say("the cluster is lost")
+        return lost_at
+
+    def check_restores(self, lost_at):
+        with Deployment(self.cluster.root.with_name("restored"), {"n1": HOME}, self.report, self.options) as new:
+            new.bootstrap(["n1"])
+            self.report.guard("a backup is restored", lambda: self.backups.check_restore(new, self.applications))
+            if self.follower:
+                self.follower.check_restores(new, lost_at)
 
     def deploy(self):
+        for name in self.plan.founders:
+            self.cluster.machines[name].binary = self.options.upgrade_from
         self.cluster.bootstrap(self.plan.founders)
         if len(self.cluster.regions) > 1:
             self.cluster.insist("bucket", "defaults", "regions=eu:3,us:3")
@@ -65,12 +117,37 @@ class Scenario:
         self.cluster.strong_buckets = [each.name for each in self.applications if each.strong]
         self.cluster.wait_redundant()
 
+    def upgrade(self):
+        """By the steps of docs/operating/upgrading.md."""
+        for machine in self.cluster.running():
+            time.sleep(LOAD_SECONDS)
+            self.report.say(f"upgrading {machine.name}")
+            machine.binary = None
+            events.rolling_restart(self.cluster, None, machine)
+        self.cluster.insist("cluster", "feature-level", FEATURE_LEVEL)
+        self.report.say(f"the feature level is {FEATURE_LEVEL}")
+        time.sleep(LOAD_SECONDS)
+        self.cluster.wait_redundant()
+
+    def enable_history(self):
+        for each in self.applications:
+            if each.history:
+                self.cluster.insist("bucket", "set", each.name, *each.history.split())
+            if isinstance(each, applications.Orders):
+                self.consumers.append(Trigger(self.cluster, each))
+        self.cluster.wait_redundant()
+        if restorable := [each for each in self.applications if each.restorable]:
+            self.follower = Follower(self.cluster, restorable, self.backups.key_file)
+            self.consumers.append(self.follower)
+
+    def new_mirrors(self):
+        return [Mirror(each, reconnect=True) for each in self.applications if each.mirrored]
+
     def workloads(self):
-        jobs = [(each.name, each.step, 1 / self.options.rate) for each in self.applications]
-        jobs.append(("backups", self.backups.step, BACKUP_PAUSE))
-        self.check_data()  # measures the live data
-        jobs.append(("peak disk", lambda: self.report.check("peak disk", self.disk_problems()), 5))
-        return jobs
+        return [(each.name, each.step, 1 / self.options.rate) for each in self.applications]
+
+    def backup_job(self):
+        return "backups", self.backups.step, BACKUP_PAUSE
 
     def run_rounds(self):
         began = time.monotonic()
@@ -78,7 +155,12 @@ class Scenario:
             if not self.options.no_pauses:
                 time.sleep(max(began + each.start - time.monotonic(), 0))
             self.report.say(f"round {number} of {len(self.plan.rounds)}, with {each.shards} shards")
-            self.run_round(each)
+            copies = self.new_mirrors()
+            with self.cluster.repeating(*((f"the first copy of {copy.name}", copy.step_slowly, 1) for copy in copies)):
+                self.run_round(each)
+            for copy in copies:
+                copy.catch_up("completes a first copy that met faults")
+                copy.watch.close()
 
     def run_events(self, current):
         """Returns their follow-ups."""
@@ -92,6 +174,8 @@ class Scenario:
 
         threads = [threading.Timer(event.delay, self.report.guard, [str(event), lambda event=event: run_event(event)])
                    for event in current.events]
+        threads += [threading.Timer(current.crash_delay, self.report.guard, ["a consumer is replaced", each.crash])
+                    for each in self.consumers]
         for thread in threads:
             thread.daemon = True
             thread.start()
@@ -102,8 +186,9 @@ class Scenario:
     def run_round(self, current):
         cluster = self.cluster
         cluster.round = current
-        if "bank" in cluster.strong_buckets:
-            cluster.insist("bucket", "set", "bank", f"shards={current.shards}")
+        for bucket, shards in (("bank", current.shards), ("orders", current.table_shards)):
+            if bucket in cluster.strong_buckets:
+                cluster.insist("bucket", "set", bucket, f"shards={shards}")
         with cluster.repeating(*[("stuck changes", healing.StuckChanges(cluster).step, 5)] * current.resizes):
             follow_ups = self.run_events(current)
             cluster.wait_redundant()
@@ -123,6 +208,7 @@ class Scenario:
         machines = self.cluster.running()
         for machine in machines:
             machine.kill()
+        time.sleep(3 * TIMEOUT_SECONDS)
         for machine in machines:
             machine.launch()
         self.cluster.wait_ready(*machines)
@@ -137,7 +223,7 @@ class Scenario:
 
     def check_mirrors(self, mirrors):
         for mirror in mirrors:
-            self.cluster.expect(f"the mirror of {mirror.application.name} is exact", mirror.differences)
+            self.cluster.expect(f"{mirror.name} is exact", mirror.differences)
 
     def check_nodes(self):
         bound = self.cluster.contacts()[0].metric("ouro_memory_bound_bytes")

@@ -2,16 +2,17 @@
 import dataclasses
 import random
 
-ROUND_SECONDS = 65
+ROUND_SECONDS = 64
 HOME, REMOTE = "eu", "us"
+TABLE_SHARDS = (2, 4, 8)  # in each third of a run
 DESTRUCTIVE = ("death", "wiped_volume", "late_volume", "flipped_bit")
 RESIZING = ("grow", "shrink")
 DOUBLE = ("two_deaths", "death_beside_cache", "two_bad_values", "bad_value_and_death")
 UNTARGETED = ("key_rotation", "full_quota", "heavy_tenant", "region_cut", "two_bad_values", "bad_value_and_death")
-# The remote region has only as many nodes as replicas, so it cannot lose one.
-AT_HOME = ("death", "shrink", "two_deaths", "death_beside_cache", "blocked_port", "burst")
+# The remote region has only as many nodes as replicas, so it cannot lose one. Cut off, it cannot correct a clock.
+AT_HOME = ("death", "shrink", "two_deaths", "death_beside_cache", "blocked_port", "burst", "clock_skew")
 KINDS = (*DOUBLE, *DESTRUCTIVE, *RESIZING, "key_rotation", "full_quota", "heavy_tenant", "burst", "conversion",
-         "region_cut", "slow_disk", "hung_disk", "crash_loop", "cut", "blocked_port", "rolling_restart")
+         "region_cut", "slow_disk", "hung_disk", "crash_loop", "cut", "blocked_port", "clock_skew", "rolling_restart")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -31,7 +32,9 @@ class Round:
     """Events that overlap. A round starts only once redundancy has returned after the previous one."""
     start: int  # its earliest second
     shards: int  # to which the growing bucket is raised at the start
+    table_shards: int  # the same for the table's bucket
     events: tuple
+    crash_delay: int  # seconds from its start until the follower and the active trigger are killed
 
     @property
     def resizes(self):
@@ -100,5 +103,6 @@ def draw(seed, seconds, kinds=KINDS, shards=64):
     for number, pair in zip(range(count), pairs(rng, kinds)):
         events, members = assign_nodes(rng, pair, regions, members)
         remaining = doublings * (count - 1 - number) // count
-        rounds.append(Round(number * ROUND_SECONDS, shards >> remaining, events))
+        table_shards = TABLE_SHARDS[(len(TABLE_SHARDS) * (number + 1) - 1) // count]
+        rounds.append(Round(number * ROUND_SECONDS, shards >> remaining, table_shards, events, rng.randint(0, 20)))
     return Schedule(regions, founders, tuple(rounds))

@@ -14,7 +14,6 @@ import time
 
 import applications
 import network
-import pending
 import schedule
 from deployment import Deployment
 from harness import ROOT
@@ -36,12 +35,15 @@ def parse_options():
                         help="to which the bank grows (64)")
     parser.add_argument("--no-pauses", action="store_true", help="start each round as soon as the last has healed")
     parser.add_argument("--patience", type=int, default=180, help="seconds without progress that fail a wait (180)")
-    parser.add_argument("--pending", nargs="+", choices=pending.DISABLED, default=(), help="also run these checks")
+    parser.add_argument("--moments", type=int, default=100, help="to which the bank is restored (100)")
+    parser.add_argument("--upgrade-from", metavar="BINARY", help="begin on release 0.5.0, and upgrade under load")
     parser.add_argument("--dry-run", action="store_true", help="only print the schedule")
     parser.add_argument("--keep", action="store_true", help="keep the logs and the data of a run that passes")
     options = parser.parse_args()
-    if min(options.seconds, options.rate, options.data_mib) <= 0:
-        parser.error("--seconds, --rate and --data-mib must be positive")
+    if min(options.seconds, options.rate, options.data_mib, options.moments) <= 0:
+        parser.error("--seconds, --rate, --data-mib and --moments must be positive")
+    if options.upgrade_from is not None and not shutil.which(options.upgrade_from):
+        parser.error(f"--upgrade-from: '{options.upgrade_from}' is not a program")
     if "customers" not in options.applications and any("bad_value" in kind for kind in options.events):
         parser.error("the events with bad values need the application customers")
     return options
@@ -68,8 +70,6 @@ def main():
     report.say(f"logs and data are in {root}")
     with Deployment(root / "cluster", plan.regions, report, options) as cluster:
         report.guard("the soak runs to its end", Scenario(cluster, plan).run)
-    for text in (*pending.skipped(options.pending).values(), *pending.UNWRITTEN):
-        print("skipped:", text)
     report.say(f"{sum(os.times()[:4]):.0f} s of CPU, {time.process_time():.0f} of them in this program")
     if report.failures:
         print(f"FAILED with --seed {options.seed}: {'; '.join(dict.fromkeys(report.failures))}\nsee {root}")

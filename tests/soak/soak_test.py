@@ -1,12 +1,13 @@
 """The soak's schedule and checks, without a cluster. Each check gets a case that passes and one that fails."""
 import contextlib
+import datetime
 import io
 import unittest
 
 import checks
 import schedule
 from checks import MIB, Call, Outage
-from ledger import EXPIRY_SLACK, Counters, Read, Registers
+from ledger import EXPIRY_SLACK, Counters, Read, Registers, StreamCopy
 from report import Repeater, Report
 
 
@@ -22,6 +23,7 @@ class Schedules(unittest.TestCase):
             kinds = {event.kind for each in plan.rounds for event in each.events}
             self.assertEqual(set(schedule.KINDS) - kinds, {"region_cut"} if seed % 2 else set())
             self.assertEqual({each.shards for each in plan.rounds}, {2, 4, 8, 16, 32, 64})
+            self.assertEqual({each.table_shards for each in plan.rounds}, {2, 4, 8})
 
     def test_two_events_overlap_on_different_nodes_and_at_most_one_destroys_data(self):
         for events in (each.events for plan in self.plans for each in plan.rounds):
@@ -107,6 +109,34 @@ class Checks(unittest.TestCase):
     def test_a_mirror_that_differs_fails(self):
         self.assert_separates(lambda copy: checks.same_contents(copy, {"a": [1]}),
                               {"a": [1]}, {}, {"a": [2]}, {"a": [1], "b": [1]})
+
+    def test_a_mirror_that_misses_an_expiry_fails(self):
+        past, future = map(datetime.datetime.fromtimestamp, (1e9 - 1, 1e9 + 1))
+        self.assert_separates(lambda expiry: checks.same_contents(checks.unexpired({"a": [1]}, {"a": expiry}, 1e9), {}),
+                              past, future, None)
+
+    def test_a_lost_changed_or_overtaken_record_fails(self):
+        def check(records):
+            copy = StreamCopy({"k": ["a"]})
+            problems = [problem for record in records for problem in copy.apply("k", *record)]
+            return problems + checks.same_contents(copy.contents, {"k": ["c"]})
+
+        modify, remove, insert = (1, "a", "b"), (2, "b", None), (3, None, "c")
+        self.assert_separates(check, [modify, remove, modify, remove, insert], [modify, insert], [modify, remove],
+                              [remove, modify, insert], [modify, (1, "a", "x"), remove, insert])
+
+    def test_a_log_that_ends_early_fails_and_so_does_a_gap_in_a_strong_bucket(self):
+        self.assert_separates(lambda intervals: checks.restorable(intervals, 9, False), [(0, 4), (6, 9)], [(0, 8)], [])
+        self.assert_separates(lambda intervals: checks.restorable(intervals, 9, True), [(0, 9)], [(0, 4), (6, 9)])
+
+    def test_only_a_wrong_clock_excuses_a_restore_to_another_moment(self):
+        def check(skews):
+            window = checks.with_clock_error(Call("a moment", 100, 100), skews)
+            return ledger.check({}, Read(window.began, window.ended))
+
+        ledger = Counters()
+        ledger.begin("k", 1, 94).acknowledged = 95
+        self.assert_separates(check, [Outage("n1", 50, 90)], [Outage("n1", 50, 70)], [])
 
     def test_half_a_transfer_fails(self):
         self.assert_separates(checks.balanced, {"a": [5], "b": [-5]}, {"a": [5]})

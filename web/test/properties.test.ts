@@ -40,3 +40,17 @@ it.each([
 it('hidden and unchanged fields are no edits', () => {
   expect(effectiveEdits(bucket, { shards: '4', conflict: 'lww', n: '5' })).toEqual({ n: '5' });
 });
+
+it('history takes a unit, and an empty field unsets it', () => {
+  expect(patchBody(bucket, { history: '24h', history_mib: '512' })).toEqual({ history: 86_400, history_mib: 512 });
+  expect(patchBody({ ...bucket, history: 600, history_mib: 1 }, { history: '', history_mib: '' })).toEqual({ history: 0, history_mib: 0 });
+});
+
+it('only strong buckets have old values, and only those of tables have AWS settings', () => {
+  const edits = { old_values: 'true', aws_settings: 'record' };
+  const tables = { ...bucket, conflict: 'strong', type: 'dynamodb' as const };
+  expect(effectiveEdits(bucket, edits)).toEqual({});
+  expect(effectiveEdits({ ...bucket, conflict: 'strong' }, edits)).toEqual({ old_values: 'true' });
+  expect(patchBody(tables, edits)).toEqual({ old_values: true, aws_settings: 'record' });
+  expect(effectiveEdits(tables, { old_values: 'false', aws_settings: 'enforce' })).toEqual({});
+});

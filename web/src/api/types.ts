@@ -286,6 +286,21 @@ export interface RegionLink {
   bytes_per_second?: number | null;
 }
 
+/** Its newest restorable interval, which it lacks until a base backup has ended. */
+export interface FollowedBucket {
+  name: string;
+  earliest?: string;
+  latest?: string;
+  lag_seconds: number;
+}
+
+export interface FollowerReport {
+  destination: string;
+  reported: string;
+  lag_seconds: number;
+  buckets: FollowedBucket[];
+}
+
 export interface Overview {
   cluster: string;
   self: string;
@@ -299,6 +314,7 @@ export interface Overview {
   regions?: Region[];
   region_links?: RegionLink[];
   advice?: Advice[];
+  follower?: FollowerReport;
   last_backup?: { id: string; destination: string; started: string; finished: string; age_seconds: number; keys: number; bytes: number };
 }
 

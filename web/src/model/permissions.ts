@@ -1,6 +1,6 @@
 // What a user may do, derived from /v1/auth/whoami. It decides only what is shown: nodes enforce it.
 
-export const dataVerbs = ['read', 'write', 'delete', 'list', 'watch', 'lock', 'bucket_admin'] as const;
+export const dataVerbs = ['read', 'write', 'delete', 'list', 'watch', 'history', 'lock', 'bucket_admin'] as const;
 export const clusterVerbs = ['monitor', 'metrics', 'cluster', 'backup', 'auth', 'route'] as const;
 export type Verb = (typeof dataVerbs)[number] | (typeof clusterVerbs)[number];
 

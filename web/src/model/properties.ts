@@ -12,7 +12,7 @@ export interface Property {
   /** Its value is a string even if it looks like a number. */
   text?: boolean;
   /** The buckets that have it; `values` are those of type value. By default, all. */
-  only?: ('strong' | 'eventual' | 'values' | 'regions')[];
+  only?: ('strong' | 'eventual' | 'values' | 'tables' | 'regions')[];
 }
 
 const flag = ['false', 'true'];
@@ -34,6 +34,10 @@ const properties: Property[] = [
   { name: 'sloppy', help: 'Fallback nodes accept writes', choices: flag, only: ['eventual'] },
   { name: 'require_context', help: 'Reject overwrites without a context', choices: flag, only: ['eventual', 'values'] },
   { name: 'watch', help: 'Allow watches', choices: flag },
+  { name: 'history', help: 'Keep changes this long, such as 24h, for watches and restores to a point in time; empty to unset' },
+  { name: 'history_mib', help: 'Most MiB of changes in a shard, or on a node for an eventual bucket; empty for the default' },
+  { name: 'old_values', help: 'Also keep what each change replaced', choices: flag, only: ['strong'] },
+  { name: 'aws_settings', help: 'Table settings that the cluster does not meet: reject them, or record them', choices: ['enforce', 'record'], only: ['strong', 'tables'] },
   { name: 'ttl', help: 'Default TTL, such as 90s, 15m, 1h or 7d; 0 for none' },
   { name: 'siblings_max', help: 'Most concurrent values of a key', only: ['eventual'] },
   { name: 'value_max', help: 'Largest value, in bytes' },
@@ -41,14 +45,17 @@ const properties: Property[] = [
   { name: 'placement', help: 'Key delimiter for partitions. Needs an empty bucket', text: true },
 ];
 
-export const fieldText = (bucket: Bucket, name: string): string => String(bucket[name] ?? { type: 'value', shards: 1 }[name] ?? '');
+/** What it means if a node omits the property. */
+const implied: Record<string, string> = { type: 'value', shards: '1', old_values: 'false', aws_settings: 'enforce' };
+
+export const fieldText = (bucket: Bucket, name: string): string => String(bucket[name] ?? implied[name] ?? '');
 
 /** The properties that the bucket has once the edits are applied. */
 export function propertiesOf(bucket: Bucket, edits: Edits = {}): Property[] {
   const type = edits.type ?? fieldText(bucket, 'type');
   const values = type === 'value';
   const strong = type === 'dynamodb' || (values && (edits.conflict ?? bucket.conflict) === 'strong');
-  const has = { values, strong, eventual: !strong, regions: bucket.regions !== undefined };
+  const has = { values, strong, eventual: !strong, tables: type === 'dynamodb', regions: bucket.regions !== undefined };
   return properties.filter(({ only = [] }) => only.every((kind) => has[kind]));
 }
 
@@ -66,8 +73,9 @@ function byteSize(text: string): number | string {
 function valueOf({ name, text: isText }: Property, text: string): string | number | boolean {
   if (isText) return text;
   if (name === 'quota') return byteSize(text);
+  if (['history', 'history_mib'].includes(name) && !text.trim()) return 0;
   if (flag.includes(text)) return text === 'true';
-  const [, digits, unit] = (name === 'ttl' ? /^(\d+)([smhd]?)$/ : /^(\d+)$/).exec(text.trim()) ?? [];
+  const [, digits, unit] = (['ttl', 'history'].includes(name) ? /^(\d+)([smhd]?)$/ : /^(\d+)$/).exec(text.trim()) ?? [];
   return digits ? Number(digits) * ({ m: 60, h: 3600, d: 86_400 }[unit] ?? 1) : text;
 }
 

@@ -13,6 +13,7 @@ import { Bar, Copyable, Panel, Sign, stateMood, Table, type Column, type Mood } 
 import { Ring } from '../ring/Ring';
 import { href } from '../router';
 import { live, overview, ring } from '../state';
+import { Follower } from './Follower';
 import { RegionLinks, RegionSummary } from './Regions';
 import { Traffic } from './Traffic';
 
@@ -234,6 +235,7 @@ export function Overview() {
       {regions.length > 1 ? <Regions regions={regions} document={document} /> : <SmallRing nodes={nodes} />}
       <Traffic moments={latest(live.value.moments, 300)} facts={live.value.facts} />
       <Panel title="Nodes" wide>{nodes.length > strip_from ? <Strip nodes={nodes} /> : <NodeTable nodes={nodes} />}</Panel>
+      {document.follower && <Follower report={document.follower} />}
     </div>
   );
 }

@@ -18,6 +18,7 @@ SLOWDOWN = 40
 # The fields of each index, by bucket. A counted PUT changes all of them except `status`.
 INDEXES = {"indexed": ["customer,-at"],
            "eight": ["customer,-at", "at", "customer", "total", "note", "status,-at", "status,total", "items.sku"]}
+PROPERTIES = {"strong": {"conflict": "strong", "shards": 1}}
 
 
 class CountedCluster:
@@ -97,13 +98,14 @@ class CountedCluster:
 @contextlib.contextmanager
 def counted_cluster(directory: pathlib.Path, size: int, binary: str, slow_clock: pathlib.Path,
                     buckets: Sequence[str]) -> Iterator[CountedCluster]:
-    """A cluster whose `buckets` are loaded, and whose counting has begun. They have their INDEXES."""
+    """A cluster whose `buckets` are loaded, and whose counting has begun. They have their PROPERTIES and INDEXES."""
     cluster = CountedCluster(directory, size)
     try:
         cluster.start(binary, slow_clock)
         node = cluster.nodes[0]
         for bucket in buckets:
-            wait(lambda: node.ask("PUT", f"/v1/buckets/{bucket}", "{}").status < 300, "the bucket is configured")
+            body = json.dumps(PROPERTIES.get(bucket, {}))
+            wait(lambda: node.ask("PUT", f"/v1/buckets/{bucket}", body).status < 300, "the bucket is configured")
             for number, fields in enumerate(INDEXES.get(bucket, [])):
                 path = f"/v1/indexes/{bucket}/i{number}"
                 call(node, "PUT", path, {"fields": fields.split(",")})

@@ -24,8 +24,17 @@ spec:
         metadata:
           labels:
             app.kubernetes.io/name: ouro-backup
+            app.kubernetes.io/component: ouro-backups
         spec:
           restartPolicy: Never
+          # The job and the follower share a volume that only one machine can mount. Either can start alone.
+          affinity:
+            podAffinity:
+              requiredDuringSchedulingIgnoredDuringExecution:
+                - topologyKey: kubernetes.io/hostname
+                  labelSelector:
+                    matchLabels:
+                      app.kubernetes.io/component: ouro-backups
           automountServiceAccountToken: false
           enableServiceLinks: false
           securityContext:

@@ -8,6 +8,8 @@ resources:
   - network.yaml
   - nodes.yaml
   - backup.yaml
+  # For restores to a point in time, at feature level 6:
+  # - follower.yaml
 configMapGenerator:
   # With a constant name, running pods see a change, and `ouro config reload` applies it.
   - name: ouro-config

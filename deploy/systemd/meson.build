@@ -1,6 +1,6 @@
 # The systemd units, their user and their configuration files. scripts/package installs the same files.
 config_dir = get_option('prefix') / get_option('sysconfdir')
-foreach unit : ['ouro.service', 'ouro-backup.service']
+foreach unit : ['ouro.service', 'ouro-backup.service', 'ouro-follower.service']
   configure_file(input: unit + '.in', output: unit,
     configuration: {'bindir': get_option('prefix') / get_option('bindir'), 'sysconfdir': config_dir},
     install_dir: 'lib/systemd/system', install_tag: 'runtime')

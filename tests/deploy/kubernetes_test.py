@@ -8,7 +8,9 @@ import functools
 import json
 import os
 import re
+import shutil
 import string
+import time
 import tomllib
 import unittest
 
@@ -27,7 +29,11 @@ EXTENDED_KEY_USAGES = {"server auth": "serverAuth", "client auth": "clientAuth"}
 
 @functools.cache
 def manifests():
-    rendered = Host().run("kubectl", "kustomize", sandbox.CHECKOUT / "deploy/kubernetes").stdout
+    """With the optional follower."""
+    folder = shutil.copytree(sandbox.CHECKOUT / "deploy/kubernetes", sandbox.new_directory("manifests") / "kubernetes")
+    listing = folder / "kustomization.yaml"
+    listing.write_text(listing.read_text().replace("# - follower.yaml", "- follower.yaml"))
+    rendered = Host().run("kubectl", "kustomize", folder).stdout
     return {(each["kind"], each["metadata"]["name"]): each for each in yaml.safe_load_all(rendered)}
 
 
@@ -119,6 +125,20 @@ class Manifests(unittest.TestCase):
                          manifests()["PodDisruptionBudget", "ouro"]["spec"]["selector"]["matchLabels"],
                          manifests()["NetworkPolicy", "ouro"]["spec"]["podSelector"]["matchLabels"]):
             self.assertTrue(selector.items() <= labels.items() and not selector.items() <= job.items(), selector)
+
+    def test_one_follower_runs_on_the_machine_of_the_backup_job(self):
+        follower = manifests()["Deployment", "ouro-follower"]["spec"]
+        self.assertEqual((follower.get("replicas", 1), follower["strategy"]), (1, {"type": "Recreate"}))
+        pods = follower["template"], manifests()["CronJob", "ouro-backup"]["spec"]["jobTemplate"]["spec"]["template"]
+
+        def matches(selector):
+            return [selector.items() <= pod["metadata"]["labels"].items() for pod in pods]
+
+        self.assertEqual(matches(follower["selector"]["matchLabels"]), [True, False])
+        self.assertEqual(matches(manifests()["Service", "ouro"]["spec"]["selector"]), [False, False])
+        for pod in pods:
+            (term,) = pod["spec"]["affinity"]["podAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
+            self.assertEqual(matches(term["labelSelector"]["matchLabels"]), [True, True])
 
     def test_the_pods_have_the_files_of_the_manuals_recipe_for_service_accounts(self):
         manual = (sandbox.CHECKOUT / "docs/operating/identity.md").read_text()
@@ -239,6 +259,24 @@ class Pods(unittest.TestCase):
         for command in self.commands("ouro-backup", spec, self.switch.connect(next(self.addresses))):
             run(*command)
 
+    def check_follower(self):
+        """It runs beside the nightly job, and saves a later write."""
+        self.ouro("bucket set towns history=1h")
+        spec = manifests()["Deployment", "ouro-follower"]["spec"]["template"]["spec"]
+        (command,) = self.commands("ouro-follower", spec, self.switch.connect(next(self.addresses)))
+        follower = sandbox.Process(command)
+        self.addCleanup(follower.stop)
+        sandbox.wait_until(lambda: "took base backup" in follower.output(), follower.output)
+        self.back_up()
+        self.ouro("put towns tavira PT")
+        written_us = (time.time() + 5) * 1e6  # a read that ends after this began after the write
+        destination = f"{self.claims['ouro-backups']}/ouro --key-file ouro-security/backup.key"
+        sandbox.wait_until(lambda: any(each["to_us"] > written_us for each in json.loads(
+            self.ouro(f"backup list {destination} --json")).get("intervals", [])), follower.output)
+        self.assertEqual(follower.stop(), 0, follower.output())
+        self.ouro(f"backup restore {destination} --at latest --bucket towns --as followed")
+        self.assertEqual(self.ouro("get followed tavira").strip(), "PT")
+
     def test_a_cluster_is_founded_backed_up_restarted_and_repaired(self):
         before, after = sandbox.code_blocks("containers.md", "Kubernetes")
         self.credentials = after.splitlines()[0]
@@ -258,6 +296,7 @@ class Pods(unittest.TestCase):
         self.ouro(f"backup restore {self.claims['ouro-backups']}/ouro --key-file ouro-security/backup.key"
                   " --bucket cities --as restored")
         self.assertEqual(self.ouro("get restored faro").strip(), "PT")
+        self.check_follower()
 
         for batch in ([2], [1], [0], ordinals):  # as update.sh does, then the loss of all pods at once
             for ordinal in batch:

@@ -64,9 +64,9 @@ class Service:
         return code
 
 
-def run_backup_service(root):
-    """Runs the commands of ouro-backup.service as systemd would, up to the first that fails."""
-    lines = root.file("/lib/systemd/system/ouro-backup.service").read_text().splitlines()
+def unit_commands(root, unit):
+    """The commands of a unit as systemd expands them, and the options with which it runs them."""
+    lines = root.file(f"/lib/systemd/system/{unit}").read_text().splitlines()
     service = dict(line.split("=", 1) for line in lines if "=" in line)
     variables = dict(re.findall(r"^(\w+)=(.*)$", root.file(service["EnvironmentFile"]).read_text(), re.M))
 
@@ -77,8 +77,13 @@ def run_backup_service(root):
 
     commands = [[part for word in line.removeprefix("ExecStart=").split() for part in expand(word)]
                 for line in lines if line.startswith("ExecStart=")]
-    return root.shell("\n".join(map(shlex.join, commands)), check=False, environment=variables,
-                      user=f"{service['User']}:{service['Group']}")
+    return commands, {"environment": variables, "user": f"{service['User']}:{service['Group']}"}
+
+
+def run_backup_service(root, unit="ouro-backup.service"):
+    """Runs its commands up to the first that fails."""
+    commands, options = unit_commands(root, unit)
+    return root.shell("\n".join(map(shlex.join, commands)), check=False, **options)
 
 
 class Package(unittest.TestCase):
@@ -105,10 +110,12 @@ class Package(unittest.TestCase):
 
     def test_the_backup_units_are_valid_hardened_and_not_enabled(self):
         root = self.installed(tools())
-        verified = root.shell("systemd-analyze verify /lib/systemd/system/ouro-backup.{service,timer}")
+        verified = root.shell("systemd-analyze verify /lib/systemd/system/ouro-{backup,follower}.*")
         self.assertEqual(verified.stdout + verified.stderr, "")
-        root.shell("systemd-analyze security --offline=true --threshold=20 /lib/systemd/system/ouro-backup.service")
-        self.assertEqual(root.shell("systemctl is-enabled ouro-backup.timer", check=False).stdout, "disabled\n")
+        for unit in ("ouro-backup.service", "ouro-follower.service"):
+            root.shell(f"systemd-analyze security --offline=true --threshold=20 /lib/systemd/system/{unit}")
+        for unit in ("ouro-backup.timer", "ouro-follower.service"):
+            self.assertEqual(root.shell(f"systemctl is-enabled {unit}", check=False).stdout, "disabled\n")
 
     def test_the_backup_service_fails_until_it_is_configured_and_then_creates_and_prunes(self):
         root = self.installed(tools())
@@ -127,6 +134,26 @@ class Package(unittest.TestCase):
         self.assertEqual([backup["id"][:6] for backup in backups], ["000002", "000003"])
         self.assertIn("the last backup, to /var/backups/ouro,", root.shell("ouro doctor", check=False).stdout)
 
+    def test_the_follower_saves_changes_beside_the_backup_service(self):
+        root = self.installed(tools())
+        service = Service(root)
+        self.addCleanup(service.stop)
+        service.wait_for("serves")
+        self.assertEqual(run_backup_service(root, "ouro-follower.service").returncode, 2)
+        root.shell("ouro bucket set cities history=1h; install -d -o ouro /var/backups/ouro")
+        root.shell("printf '%s\\n' DESTINATION=/var/backups/ouro FOLLOW_OPTIONS=--interval=1s >> /etc/ouro/backup.env")
+        (command,), options = unit_commands(root, "ouro-follower.service")
+        follower = sandbox.Process(root.command(command, **options))
+        self.addCleanup(follower.stop)
+        sandbox.wait_until(lambda: "took base backup" in follower.output(), follower.output)
+        done = run_backup_service(root)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        root.shell("ouro put cities faro PT")
+        restore = "ouro backup restore /var/backups/ouro --at latest --bucket cities --as old --yes; ouro get old faro"
+        sandbox.wait_until(lambda: root.shell(restore, check=False, **options).stdout.strip().endswith("PT"),
+                           follower.output)
+        self.assertEqual(follower.stop(), 0, follower.output())
+
     def test_an_ordinary_user_can_follow_the_readme(self):
         root = self.installed(tools())
         self.assertIn("data_dir", root.shell("man ouro.toml", user="nobody:nogroup").stdout)
@@ -135,7 +162,7 @@ class Package(unittest.TestCase):
     def test_the_configuration_survives_an_upgrade_and_the_data_a_purge(self):
         root = self.installed(tools())
         root.shell("echo 'loops = 1' >> /etc/ouro/ouro.toml; touch /etc/ouro/master.key; systemctl enable ouro")
-        root.shell("echo DESTINATION=/mnt/b >> /etc/ouro/backup.env; systemctl enable ouro-backup.timer")
+        root.shell("echo DESTINATION=/mnt/b >> /etc/ouro/backup.env; systemctl enable ouro-backup.timer ouro-follower")
         service = Service(root)
         service.wait_for("serves")
         root.shell("ouro put cities faro PT")
@@ -156,7 +183,8 @@ class Package(unittest.TestCase):
         root.mount(sandbox.build_packages(), "/mnt", read_only=True)
         root.shell(sandbox.code_blocks("installation.md", "Tarball")[0], directory="/mnt")
         root.shell("id ouro; ouro config check /etc/ouro/ouro.toml; systemd-analyze verify ouro.service")
-        root.shell("test -e /etc/ouro/backup.env; systemd-analyze verify ouro-backup.service ouro-backup.timer")
+        root.shell("test -e /etc/ouro/backup.env")
+        root.shell("systemd-analyze verify ouro-{backup,follower}.service ouro-backup.timer")
         sandbox.walk_through_readme(root, "/usr/local/bin/ouro")
 
 

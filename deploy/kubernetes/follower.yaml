@@ -1,0 +1,63 @@
+# Saves the changes of all buckets that set `history`, for restores to a point in time. Give it the
+# destination of the nightly job in backup.yaml, which prunes its log.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: ouro-follower
+spec:
+  # A destination accepts one follower of a cluster at a time.
+  strategy: {type: Recreate}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: ouro-follower
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: ouro-follower
+        app.kubernetes.io/component: ouro-backups
+    spec:
+      # The job and the follower share a volume that only one machine can mount. Either can start alone.
+      affinity:
+        podAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: ouro-backups
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: follow
+          image: ouro
+          args:
+            - backup
+            - follow
+            - /backups/ouro
+            - --node=https://ouro.$(POD_NAMESPACE).svc:7070
+            - --ca-file=/etc/ouro/backup/ca.crt
+            - --token-file=/etc/ouro/backup/backup.token
+            - --key-file=/etc/ouro/backup/backup.key
+          env:
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+          resources:
+            requests: {cpu: 500m, memory: 512Mi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: backups, mountPath: /backups}
+            - {name: credentials, mountPath: /etc/ouro/backup, readOnly: true}
+      volumes:
+        - name: backups
+          persistentVolumeClaim: {claimName: ouro-backups}
+        - name: credentials
+          secret: {secretName: ouro-backup, defaultMode: 288}  # 0440

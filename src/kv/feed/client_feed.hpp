@@ -30,7 +30,9 @@ class ClientFeed final : public Feed, private ChangeSink {
   ClientFeed(FeedContext& context, Coordinator& coordinator, const Watch& request,
              const cluster::BucketProperties& bucket);
 
-  /// The position that a client's token stands for; see CursorIssuer::resolve().
+  /// The position that a client's token stands for; see CursorIssuer::resolve(). With
+  /// Watch::records, the feed continues the token's unfinished round, and reads only the arcs that
+  /// it still needs.
   Task<Outcome<FeedCursor>> resolve(std::string token, Instant deadline);
   /// Continues after `from`, or from now without one. After an empty cursor all keys come first.
   /// Fails, and changes nothing, if a majority of each arc is not reached before `deadline`.
@@ -52,6 +54,7 @@ class ClientFeed final : public Feed, private ChangeSink {
   struct Round {
     WallTime began = 0;
     FeedCursor goal{};
+    std::string token{};  // of the goal, once it was issued
   };
 
   bool wants(std::string_view) const override { return true; }
@@ -67,6 +70,8 @@ class ClientFeed final : public Feed, private ChangeSink {
   void start_at(const ArcClocks& present);
   ChangeReader& own_reader();
   Task<Outcome<SurveyedArcs>> survey(std::vector<ring::Arc> arcs, Instant deadline);
+  bool has_finished_round(ring::Arc arc, const DotSet& told) const;
+  Task<Outcome<std::string>> cursor_with_round(Instant deadline);
   void add_marks();
   Task<void> collect(Instant deadline);
   void update();
@@ -99,6 +104,7 @@ class ClientFeed final : public Feed, private ChangeSink {
   bool copying_ = false;      // the first copy has not been delivered completely
   bool page_is_next_ = true;  // pages alternate with passes over the changes
   std::optional<Round> round_;
+  CursorArcs finished_;  // not read, so that their new writes cannot starve the round's other arcs
 };
 
 }  // namespace ouro::kv

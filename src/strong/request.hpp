@@ -321,6 +321,8 @@ struct Watch {
   bool awaits_resolved = false;  ///< With `marks`: next() also returns for a new resolved stamp.
   bool old = false;              ///< Changes carry what they replaced.
   Stamp from = 0;  ///< Unless 0, in place of `since`: the changes with this stamp or a later one.
+  /// A cursor fails with cursor_too_old at values that only the bucket's `history` has retained.
+  bool recent_only = false;
 };
 
 struct EventValue {

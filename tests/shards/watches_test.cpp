@@ -26,6 +26,8 @@ struct Watcher {
   bool marks = false;
   Duration pause{};  ///< After each batch.
   unsigned listed = 0;
+  bool values = false;
+  bool recent_only = false;
 
   std::string state() const { return failure ? std::string(name(failure->code)) : "ok"; }
 };
@@ -38,6 +40,8 @@ Task<void> follow(Service& service, Clock& clock, std::shared_ptr<Watcher> watch
     if (!feed) {
       Target target{"s", clock.now() + watcher->timeout};
       Watch watch{.prefix = watcher->prefix, .since = watcher->cursor, .marks = watcher->marks};
+      watch.values = watcher->values;
+      watch.recent_only = watcher->recent_only;
       auto opened = co_await service.watch(std::move(target), std::move(watch));
       if (!opened) watcher->failure = opened.error();
       if (!opened) co_return;
@@ -355,6 +359,37 @@ TEST_CASE("a slow first copy survives writes and elections, with and without mar
     CHECK(watcher->state() == "ok");
     CHECK((mirror_of(*watcher) == stored));
     CHECK(watcher->listed == (watcher->marks ? 1U : 0U));
+  }
+}
+
+TEST_CASE("a cursor reaches the values of the history only with the permission") {
+  Stage stage(1);
+  cluster::SetBucket set{"s", {}};
+  set.properties.conflicts = cluster::Conflicts::strong;
+  set.properties.shards = 1;
+  set.properties.watch = true;
+  set.properties.history_seconds = 3600;
+  REQUIRE(stage.sim.carry_out(n1, set, 20s).has_value());
+  stage.pass(2s);
+  const auto live = stage.watch(n1, {.prefix = "", .cursor = "now", .values = true});
+  const std::string early = live->cursor;
+  stage.put("k", "past");
+  stage.pass(11min);
+  const std::string late = live->cursor;
+  stage.put("k", "recent");
+  for (const NodeId at : {n1, n2}) {
+    const auto resume = [&](const std::string& cursor, bool values, bool recent_only) {
+      auto watcher = stage.start(
+          at, {.prefix = "", .cursor = cursor, .values = values, .recent_only = recent_only});
+      stage.pass(2s);
+      return watcher;
+    };
+    const auto denied = resume(early, true, true);
+    CHECK(denied->state() == "cursor_too_old");
+    CHECK(denied->changes.empty());
+    CHECK(resume(late, true, true)->changes.size() == 1);
+    CHECK(resume(early, false, true)->changes.size() == 2);
+    CHECK(resume(early, true, false)->changes.size() == 2);
   }
 }
 

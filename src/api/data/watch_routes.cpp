@@ -7,6 +7,7 @@
 #include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
 #include "runtime/coroutine.hpp"
+#include "security/authenticator.hpp"
 #include "strong/request.hpp"
 
 #include <chrono>
@@ -163,6 +164,12 @@ Task<HttpResponse> long_poll(const Call& call, ChangeSource& source, Duration ti
   co_return response;
 }
 
+bool may_read_history(const Call& call, const kv::Watch& watch) {
+  const security::Principal* const principal = call.caller.principal();
+  return principal == nullptr ||
+         principal->grants->allows_range(Verb::history, watch.bucket, {watch.prefix, {}, {}});
+}
+
 std::optional<Problem> check_watch(const Call& call, const kv::Watch& watch,
                                    const BucketKind& kind) {
   if (auto denied = check_range(call, Verb::watch, watch.bucket, watch.prefix)) return denied;
@@ -184,6 +191,7 @@ Task<HttpResponse> watch_bucket(Call call) {
   const BucketKind kind = bucket_kind(call.services, call.name.bucket);
   if (auto problem = check_watch(call, terms->watch, kind))
     co_return problem_response(*problem, call.asked);
+  terms->watch.recent_only = !may_read_history(call, terms->watch);
   const auto open = kind.is_strong ? reserved_shard_changes : replica_changes;
   OpenedChanges source = co_await open(call.services, terms->watch);
   // An EventSource can neither see a 410 nor drop its cursor.

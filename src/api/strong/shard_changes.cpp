@@ -95,6 +95,7 @@ Task<OpenedChanges> shard_changes(const Services& services, kv::Watch watch) {
                        .marks = watch.marks,
                        .awaits_resolved = watch.records,
                        .old = watch.old};
+  wanted.recent_only = watch.recent_only;
   if (watch.since_time) wanted.from = std::max<WallTime>(*watch.since_time, 1);
   strong::Outcome<std::unique_ptr<strong::Feed>> feed =
       co_await services.strong->watch(std::move(target), std::move(wanted));

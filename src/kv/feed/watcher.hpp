@@ -87,6 +87,7 @@ struct Watch {
   bool old = false;  ///< Events carry what they replaced. Only in strong buckets.
   /// Instead of `since`: the changes with this stamp or a later one. Only in strong buckets.
   std::optional<WallTime> since_time{};
+  bool recent_only = false;  ///< As in strong::Watch.
 };
 
 /// Serves the clients of one event loop; for use on that loop only.

@@ -135,4 +135,27 @@ Failure too_many_fetches() {
           "too many watches of this bucket are catching up on this node; retry shortly"};
 }
 
+Change feed_change(KeyEvent event, const EventGroup& group) {
+  return {.key = std::move(event.key),
+          .exists = event.etag != 0,
+          .etag = event.etag,
+          .value = std::move(event.value),
+          .expires = event.expires,
+          .leased = event.leased,
+          .stamp = group.stamp,
+          .home = group.home,
+          .cause = event.cause,
+          .old = std::move(event.old)};
+}
+
+std::optional<Failure> check_value_age(const Events& events, Stamp oldest) {
+  for (const EventGroup& group : events.groups)
+    for (const KeyEvent& event : group.events)
+      if (event.value && group.stamp != 0 && group.stamp < oldest)
+        return Failure{FailureCode::cursor_too_old,
+                       "values older than ten minutes need the verb history; ask for that grant, "
+                       "or start again with since=0"};
+  return std::nullopt;
+}
+
 }  // namespace ouro::strong

@@ -46,4 +46,9 @@ Task<void> run_fetch(std::shared_ptr<Subscription> subscription, std::shared_ptr
 /// The failure of a fetch whose turn did not come.
 Failure too_many_fetches();
 
+Change feed_change(KeyEvent event, const EventGroup& group);
+
+/// The failure of Watch::recent_only, if one of the values was written before `oldest`.
+std::optional<Failure> check_value_age(const Events& events, Stamp oldest);
+
 }  // namespace ouro::strong

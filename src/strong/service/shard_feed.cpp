@@ -32,19 +32,6 @@ constexpr std::uint64_t copy_gap_max = 256;
 /// it waits for a position or a resolved stamp.
 constexpr Duration progress_check_interval = std::chrono::milliseconds(10);
 
-Change feed_change(KeyEvent event, const EventGroup& group) {
-  return {.key = std::move(event.key),
-          .exists = event.etag != 0,
-          .etag = event.etag,
-          .value = std::move(event.value),
-          .expires = event.expires,
-          .leased = event.leased,
-          .stamp = group.stamp,
-          .home = group.home,
-          .cause = event.cause,
-          .old = std::move(event.old)};
-}
-
 /// A reader of the loop's subscription. It has at most one fetch running or unread, so a slow
 /// client queues nothing.
 class ShardFeed final : public Feed {
@@ -264,8 +251,30 @@ class ShardFeed final : public Feed {
     start_fetch(deadline, 0);
     Outcome<void> fetched;
     if (fetch_) fetched = co_await await_fetch(deadline);
+    if (fetched && !admit_cursor()) co_return *failure_;
     synchronize_until_ = clock_.now() + short_poll_max;
     co_return fetched;
+  }
+
+  /// Applies Watch::recent_only, also to the events that are at hand already.
+  bool admit_cursor() {
+    const auto view = subscription_->client().view();
+    if (!watch_.recent_only || !watch_.values ||
+        view->bucket(subscription_->route().layout.bucket).history_seconds == 0)
+      return true;
+    constexpr WallTime age_max = event_retention_ms * 1000;
+    admitted_from_ = std::max(clock_.wall(), age_max) - age_max;
+    if (fetch_)
+      for (const FeedFetch::Gap& gap : fetch_->gaps)
+        if (gap.events && !admit(*gap.events)) return false;
+    return std::ranges::all_of(reader_.places, [this](const EventFanout::Place& place) {
+      return !place.behind || fanout_.gap(place) > 0 || admit(fanout_.read(place, reader_.prefix));
+    });
+  }
+
+  bool admit(const Events& events) {
+    if (!failure_) failure_ = check_value_age(events, admitted_from_);
+    return !failure_;
   }
 
   Task<Outcome<void>> await_fetch(Instant deadline) {
@@ -310,6 +319,7 @@ class ShardFeed final : public Feed {
     const bool pauses = !cursor_.pins.empty() || listed_ || (fetch_ && fetches_page_);
     while (!pauses && take_buffered(changes)) {
     }
+    if (failure_) return;
     if (page_ && !is_full() && approach_page()) take_page(changes);
     if (cursor_.from != 0 && fanout_.resolved(reader_) >= cursor_.from) cursor_.from = 0;
     failure_ = subscription_->failure();
@@ -402,6 +412,7 @@ class ShardFeed final : public Feed {
 
   /// Returns whether it has stopped at a marker, which replaces the reader's places.
   bool take_events(EventFanout::Place& place, Events events, std::vector<Change>& changes) {
+    if (admitted_from_ != 0 && !admit(events)) return false;
     const Era era = events.position.recovered_era;
     for (EventGroup& group : events.groups) {
       const std::size_t before = changes.size();
@@ -442,6 +453,7 @@ class ShardFeed final : public Feed {
   EventFanout::Reader reader_;
   std::shared_ptr<FeedFetch> fetch_;
   bool fetches_page_ = false;
+  Stamp admitted_from_ = 0;
   Instant synchronize_until_ = Instant::min();
   std::optional<CopyPage> page_;  // held until the reader has reached after_page_
   ShardPolls after_page_;

@@ -197,6 +197,26 @@ TEST_CASE("a cursor lasts for the history of its bucket") {
   CHECK(scene.is_too_old(longer));
 }
 
+TEST_CASE("boots close although the leader restarts more often than the history lasts") {
+  Scene scene(1, 1);
+  scene.watched("kept", 1200);
+  const auto closing_after_restart = [&scene] {
+    scene.fill("kept", 1);
+    scene.cluster.kill(first);
+    scene.cluster.start(first);
+    scene.wait_for_all();
+    scene.pass(2min);
+    return scene.cluster.state(first)->closing.closed.at;
+  };
+  const Epoch closed = closing_after_restart();
+  REQUIRE(closed != 0);
+  for (const bool history_has_passed : {false, true}) {
+    CHECK(closing_after_restart() == closed);
+    scene.pass(10min);
+    CHECK((scene.cluster.state(first)->closing.closed.at > closed) == history_has_passed);
+  }
+}
+
 TEST_CASE("a cursor does not pass over writes made while its bucket was not watched") {
   Scene scene(1, 1);
   const bool has_watched_neighbor = GENERATE(false, true);

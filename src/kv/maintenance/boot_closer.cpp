@@ -36,6 +36,15 @@ Duration longest_eventual_history(const cluster::View& view) {
   return std::chrono::seconds(seconds);
 }
 
+/// By the audit trail, which outlasts restarts. If the closing has left it, its oldest entry
+/// counts. A wrong clock can make cursors too old early, but hides no change.
+bool last_closing_is_older(const cluster::State& state, Duration age, WallTime wall) {
+  const auto entry = std::ranges::lower_bound(state.audit, state.closing.closed.at, {},
+                                              &cluster::AuditEntry::epoch);
+  return entry != state.audit.end() &&
+         entry->origin.wall_us + static_cast<WallTime>(age / 1us) <= wall;
+}
+
 }  // namespace
 
 std::vector<cluster::CloseBoots> closing_commands(Epoch sealed,
@@ -93,7 +102,10 @@ bool BootCloser::is_time(const cluster::State& state) {
     closing_seen_ = now;
   if (!has_unclosed_boots(state)) return false;
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  const Duration pause = std::max(parts_.limits.watched_interval, longest_eventual_history(*view));
+  const Duration history = longest_eventual_history(*view);
+  Duration pause = parts_.limits.watched_interval;
+  if (!last_closing_is_older(state, history, parts_.loop.clock().wall()))
+    pause = std::max(pause, history);
   if (closing_seen_ && now < *closing_seen_ + pause && has_watched_bucket(*view)) return false;
   return sealed_anew(state) || now - since_ >= parts_.limits.calm;
 }

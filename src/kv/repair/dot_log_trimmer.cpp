@@ -1,6 +1,7 @@
 #include "kv/repair/dot_log_trimmer.hpp"
 
 #include "base/check.hpp"
+#include "engine/reserve.hpp"
 #include "kv/flow/committed.hpp"
 #include "kv/repair/arc_status.hpp"
 #include "kv/repair/dot_log.hpp"
@@ -10,6 +11,7 @@
 #include "runtime/on_lane.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -45,6 +47,25 @@ Result<RowsToTrim> read_rows_to_trim(engine::Db& db, ArcId arc, const DotSet& do
   Result<StoredSummary> stored = read_summary(db, arc, nullptr);
   if (!stored) return stored.error();
   return RowsToTrim{*std::move(found), *std::move(stored)};
+}
+
+/// Not synced: rows that come back after a crash do no harm. A full disk would reject the summary
+/// that goes with the removals, so the batch may use the reserve.
+Task<Status> commit_trim(engine::Db& db, engine::Batch batch) {
+  if (!engine::reserve_of(db).in_use)
+    co_return co_await committed(db, std::move(batch), engine::Durability::memory);
+  using Committed = Result<engine::Sequence>;
+  auto start = [&](Reply<Committed> reply) {
+    const auto done = std::make_shared<Reply<Committed>>(std::move(reply));
+    const Status queued =
+        engine::commit_from_reserve(db, std::move(batch), engine::Durability::memory,
+                                    [done](Committed result) { (*done)(std::move(result)); });
+    if (!queued) (*done)(queued.error());
+  };
+  auto waiting = await_reply<Committed>(start);
+  const Committed written = co_await std::move(waiting);
+  if (!written) co_return written.error();
+  co_return Status();
 }
 
 void note_released(ArcLedger& ledger, const DotSet& dots, const std::vector<LoggedRow>& rows) {
@@ -181,9 +202,7 @@ Task<Result<DotSet>> DotLogTrimmer::trim_batch(ArcId arc, DotSet dots,
   for (const Dot& dot : step.removed) batch.remove(changes_table, change_key(arc, dot));
   replace_summary(batch, arc, read->stored, step.summary);
   if (!batch.empty()) {
-    // Not synced: rows that come back after a crash do no harm.
-    const Status removed =
-        co_await committed(parts_.db, std::move(batch), engine::Durability::memory);
+    const Status removed = co_await commit_trim(parts_.db, std::move(batch));
     if (!removed) co_return removed.error();
     if (parts_.statistics != nullptr) parts_.statistics->dots_trimmed.add(step.removed.size());
     co_await sleep_until(clock, clock.now() + between_trims);
@@ -208,7 +227,8 @@ Task<Status> DotLogTrimmer::apply_retention() {
   next_retention_ = now + parts_.limits.log_interval;
   RetainedLogs logs;
   for (const auto& [arc, owned] : arcs_.all()) logs[arc] = &owned.ledger.retained;
-  RetentionPlan plan = plan_retention(logs, policy(), parts_.limits.log_bytes, now);
+  const bool disk_full = engine::reserve_of(parts_.db).in_use;
+  RetentionPlan plan = plan_retention(logs, policy(), parts_.limits.log_bytes, now, disk_full);
   history_ = std::move(plan.remaining);
   for (const auto& [tag, until] : plan.short_until) short_until_[tag] = until;
   std::erase_if(short_until_, [now](const auto& entry) { return entry.second <= now; });

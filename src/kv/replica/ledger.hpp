@@ -65,8 +65,8 @@ struct OwnerRecord {
 /// Of one (arc, N). A value.
 struct ArcLedger {
   std::map<NodeId, OwnerRecord> peers;
-  DotSet
-      trimmed;  ///< Dots whose rows of the dot log were removed, are only retained, or never were.
+  /// Dots whose rows of the dot log were removed, are only retained, or never existed.
+  DotSet trimmed;
   RetainedRows retained{};
   DotSet measured;  ///< Dots whose rows are counted below.
   std::uint64_t log_rows = 0;

@@ -15,6 +15,9 @@ using BytesByTag = std::map<BucketTag, std::uint64_t>;
 // A bound removes whole segments, so each holds a small part of its log.
 constexpr std::uint64_t log_segments_least = 16;
 constexpr std::uint64_t log_segment_bytes_least = 4096;
+constexpr std::uint64_t history_shed_divisor = 8;
+// Shedding less would end cursors and free nothing that matters.
+constexpr std::uint64_t history_bytes_spared = 1 << 20;
 
 std::uint64_t segment_bytes(const LogSegment& segment) {
   std::uint64_t total = 0;
@@ -26,13 +29,13 @@ void widen_rule(RetentionPolicy::Rule& rule, const cluster::BucketProperties& bu
                 std::size_t loops) {
   const Duration history = std::chrono::seconds(bucket.history_seconds);
   rule.time = std::max({rule.time, log_kept, history});
-  rule.bytes = std::max<std::uint64_t>(rule.bytes, bucket.history_bytes() / loops);
+  rule.bytes += bucket.history_bytes() / loops;
   if (bucket.history_seconds != 0 || bucket.history_mib != 0) rule.shares_bound = false;
 }
 
 /// By how much each tag exceeds its own bound, or its max-min fair share of the common one.
 BytesByTag excess_bytes(const BytesByTag& used, const RetentionPolicy& policy,
-                        std::uint64_t shared_bytes) {
+                        std::uint64_t shared_bytes, bool disk_full) {
   std::set<std::pair<std::uint64_t, BucketTag>> smallest_first;
   std::size_t sharing = 0;
   for (const auto& [tag, bytes] : used) {
@@ -46,6 +49,8 @@ BytesByTag excess_bytes(const BytesByTag& used, const RetentionPolicy& policy,
       allowed = std::min<std::uint64_t>(allowed, shared_bytes / sharing--);
       shared_bytes -= allowed;
     }
+    if (disk_full && bytes > history_bytes_spared)
+      allowed = std::min(allowed, bytes - bytes / history_shed_divisor);
     if (bytes > allowed) excess[tag] = bytes - allowed;
   }
   return excess;
@@ -63,6 +68,8 @@ RetentionPolicy::RetentionPolicy(const cluster::View& view, std::size_t loops)
   for (const auto& [name, bucket] : view.parts().buckets)
     if (bucket.watch && bucket.conflicts != cluster::Conflicts::strong)
       widen_rule(rules_[bucket_tag(name)], bucket, loops);
+  // Any tag may also be that of a bucket that was never configured.
+  for (auto& [tag, own] : rules_) own.time = std::max(own.time, default_.time);
 }
 
 RetentionPolicy::Rule RetentionPolicy::rule(BucketTag tag) const {
@@ -101,7 +108,7 @@ void RetainedRows::remove(const DotSet& dots, const std::set<BucketTag>& tags) {
 }
 
 RetentionPlan plan_retention(const RetainedLogs& logs, const RetentionPolicy& policy,
-                             std::uint64_t shared_bytes, Instant now) {
+                             std::uint64_t shared_bytes, Instant now, bool disk_full) {
   const auto expiry = [&policy](ArcId arc, const LogSegment& segment, BucketTag tag) {
     return segment.last + (policy.watches(arc) ? policy.rule(tag).time : Duration());
   };
@@ -114,7 +121,7 @@ RetentionPlan plan_retention(const RetainedLogs& logs, const RetentionPolicy& po
         if (now < expiry(arc, segment, tag)) unexpired[tag] += bytes;
     }
   }
-  BytesByTag excess = excess_bytes(unexpired, policy, shared_bytes);
+  BytesByTag excess = excess_bytes(unexpired, policy, shared_bytes, disk_full);
   if (!excess.empty())
     std::ranges::stable_sort(segments, {}, [](const auto& each) { return each.second->last; });
 

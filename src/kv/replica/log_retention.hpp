@@ -1,7 +1,7 @@
 // How long the rows of the dot log stay for watches, once replication has no need of them.
 //
 // Pure code. Rows are kept by the tag of their bucket, so the rare buckets that share a tag share
-// the longer retention and the larger bound.
+// the longer retention and the sum of their bounds.
 #pragma once
 
 #include "cluster/state/view.hpp"
@@ -100,8 +100,9 @@ struct RetentionPlan {
 using RetainedLogs = std::map<ArcId, const RetainedRows*>;
 
 /// Removes what has expired, and then the oldest rows of each bucket that exceeds its bound. The
-/// largest of the buckets that share `shared_bytes` yield first.
+/// largest of the buckets that share `shared_bytes` yield first. On a full disk, each bucket with
+/// more than a mebibyte loses its oldest eighth.
 RetentionPlan plan_retention(const RetainedLogs& logs, const RetentionPolicy& policy,
-                             std::uint64_t shared_bytes, Instant now);
+                             std::uint64_t shared_bytes, Instant now, bool disk_full);
 
 }  // namespace ouro::kv

@@ -20,7 +20,7 @@ constexpr Instant start{1h};
 constexpr WallTime hour_us = WallTime{3600} * 1'000'000;
 constexpr std::uint32_t mebibyte = 1 << 20;
 
-RetentionPolicy policy_at(std::uint32_t level) {
+RetentionPolicy policy_at(std::uint32_t level, const std::string& small = "small") {
   cluster::Settings settings;
   settings.cluster = 7;
   settings.arcs = 4;
@@ -34,6 +34,9 @@ RetentionPolicy policy_at(std::uint32_t level) {
   bucket.history_seconds = 86'400;
   bucket.history_mib = 2;
   parts.buckets["day"] = bucket;
+  bucket.history_seconds = 3600;
+  bucket.history_mib = 1;
+  parts.buckets[small] = bucket;
   return {cluster::View(std::move(parts)), 1};
 }
 
@@ -49,8 +52,8 @@ struct Log {
     for (LogSegment& segment : step.retained) retained.add(std::move(segment));
     return !step.removed.empty();
   }
-  RetentionPlan plan(Duration time) const {
-    return plan_retention({{arc, &retained}}, policy, mebibyte, start + time);
+  RetentionPlan plan(Duration time, bool disk_full = false) const {
+    return plan_retention({{arc, &retained}}, policy, mebibyte, start + time, disk_full);
   }
   DotSet unrelated_to(const char* bucket) const {
     return summary.unrelated_to(std::vector{bucket_tag(bucket)});
@@ -103,6 +106,28 @@ TEST_CASE("a bound removes the oldest rows of the bucket that exceeds it") {
   CHECK(plan.removals[0].dots == DotSet{dot(n0, 1), dot(n0, 2)});
   CHECK(plan.removals[0].tags == std::set{bucket_tag(large)});
   CHECK(plan.short_until.contains(bucket_tag(large)));
+}
+
+TEST_CASE("a full disk sheds the oldest rows of a large history, and spares a small one") {
+  Log log;
+  log.release(1, "quiet", 0s);
+  for (int i = 2; i <= 9; ++i) log.release(i, "day", i * 1s, 200'000);
+  CHECK(log.plan(1min).removals.empty());
+  const RetentionPlan plan = log.plan(1min, true);
+  REQUIRE(plan.removals.size() == 1);
+  CHECK(plan.removals[0].dots.contains(dot(n0, 2)));
+  CHECK(plan.removals[0].tags == std::set{bucket_tag("day")});
+  CHECK(plan.short_until.contains(bucket_tag("day")));
+}
+
+TEST_CASE("buckets with one tag get the longer retention and both bounds") {
+  for (const std::string stem : {"a", "z"}) {
+    std::string twin = stem;
+    for (int i = 0; bucket_tag(twin) != bucket_tag("day"); ++i) twin = stem + std::to_string(i);
+    const auto rule = policy_at(level_of(Feature::history), twin).rule(bucket_tag("day"));
+    CHECK(rule.time == 24h);
+    CHECK(rule.bytes == 3 * mebibyte);
+  }
 }
 
 TEST_CASE("retained rows keep their age across a restart, to the hour") {

@@ -180,6 +180,7 @@ TEST_CASE("a time before a split leads to the parent's marker", "[history]") {
   bucket.put(bucket.key(1), "2");
   const Stamp marker = bucket.position(0).clock;
   CHECK(got<Events>(bucket.seek(marker, 0)).position.count == 1);
+  CHECK(!got<Events>(bucket.seek(marker, 0)).past_markers);
   CHECK(got<Events>(bucket.seek(marker, 1)).unborn);
   CHECK(got<Events>(bucket.seek(marker + 1, 0)).position.count == 2);
   CHECK(!got<Events>(bucket.seek(marker + 1, 1)).unborn);

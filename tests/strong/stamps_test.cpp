@@ -81,6 +81,23 @@ TEST_CASE("a clock that stays far ahead is reset, and at once if the lead comes 
   CHECK(got<Events>(bucket.poll(got<Events>(bucket.seek(since)).position)).groups.size() == 1);
 }
 
+TEST_CASE("a parent that has reset its clock reports that no marker leads to its child",
+          "[history]") {
+  HistoryBucket bucket;
+  bucket.around.wall_error = 24h;
+  bucket.put("k", "1");
+  bucket.around.wall_error = {};
+  bucket.grow();
+  bucket.finish();
+  bucket.pass(1min);
+  bucket.change_leader(1);  // which waits longer than shard 0
+  bucket.pass({});
+  bucket.pass(61s);
+  const Stamp since = bucket.status(0).oldest;
+  CHECK(got<Events>(bucket.seek(since, 1)).unborn);
+  CHECK(got<Events>(bucket.seek(since, 0)).past_markers);
+}
+
 /// Copies the logs of a bank piece by piece, and checks each state that they offer.
 class BankFollower {
  public:

@@ -301,7 +301,7 @@ void fields(auto& io, EventGroup& v) {
 }
 void fields(auto& io, Events& v) {
   io(v.groups, v.position);
-  io.added_in(stamped_format, v.resolved, v.unborn);
+  io.added_in(stamped_format, v.resolved, v.unborn, v.past_markers);
 }
 void fields(auto& io, TablesCall& v) { io(v.only); }
 void fields(auto& io, TableProgress& v) { io(v.ready, v.contents.keys, v.contents.bytes); }

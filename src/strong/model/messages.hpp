@@ -272,6 +272,8 @@ struct Events {
   Stamp resolved = 0;                ///< All events after `position` have higher stamps.
   /// For PollCall::since: the shard was split off later, so its parent's marker leads to it.
   bool unborn = false;
+  /// For PollCall::since: no marker follows `position`, so it leads to no unborn child.
+  bool past_markers = false;
 };
 
 using ShardResponse = std::variant<Failure, Acknowledged, TxnResult, ShardRead, Verdict, Held, Cut,

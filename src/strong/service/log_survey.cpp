@@ -50,8 +50,15 @@ Task<Outcome<void>> seek_cursor(ShardClient& client, BucketRoute route, std::str
   const Outcome<ShardPolls> polls = co_await poll_shards(client, route, "", request, deadline);
   if (!polls) co_return polls.error();
   KeyLayout layout = route.layout.with({});
-  for (const auto& [shard, found] : *polls)
-    if (!found.unborn) layout.learn(shard);
+  for (const auto& [shard, found] : *polls) {
+    if (!found.unborn) {
+      layout.learn(shard);
+      continue;
+    }
+    // A parent that has reset its clock starts after the marker, so the child would be skipped.
+    const auto parent = polls->find(cluster::parent_shard(shard));
+    if (parent == polls->end() || parent->second.past_markers) co_return events_gone();
+  }
   cursor.splits = layout.splits;
   for (const std::uint32_t shard : layout.shards_of(prefix)) {
     const auto found = polls->find(shard);

@@ -76,9 +76,10 @@ void EventServer::seek(CallHandle call, Stamp since) {
     return term_.calls.respond_read(call, journal.last(), time_not_kept(log.horizon));
   auto search = [since, last, first = std::max(log.trimmed.events, log.reset_position)](
                     const Rows& rows) { return seek_events(rows, since, first, last); };
-  journal.after_apply([this, call, search] {
-    term_.effects.offload(search, [this, call](const ShardResponse& found) {
-      term_.calls.respond_read(call, 0, found);
+  journal.after_apply([this, call, search, past_markers = since > log.last_marker] {
+    term_.effects.offload(search, [this, call, past_markers](ShardResponse found) {
+      if (auto* const events = std::get_if<Events>(&found)) events->past_markers = past_markers;
+      term_.calls.respond_read(call, 0, std::move(found));
     });
   });
 }

@@ -1,4 +1,6 @@
 // A seeded arc equals a streamed one, and an interrupted seed leaves nothing.
+#include "kv/flow/committed.hpp"
+#include "kv/storage/summary_rows.hpp"
 #include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/support/catch.hpp"
@@ -50,6 +52,20 @@ TEST_CASE("a seed of a watched bucket brings the dot log", "[transfer][seed]") {
   Seeding t(true);
   REQUIRE(t.j().run(t.seed()));
   CHECK(t.j().rows(changes_table) == key_count);
+}
+
+TEST_CASE("a seed brings the log's summary, which is discarded with the clock",
+          "[transfer][seed]") {
+  Seeding t(true);
+  LogSummary summary;
+  summary.add_logged(t.a().clock(), 1);
+  engine::Batch batch;
+  add_summary(batch, arc1, summary.encode());
+  REQUIRE(t.a().run(committed(t.a().db(), std::move(batch), engine::Durability::disk)));
+  REQUIRE(t.j().run(t.seed()));
+  CHECK((read_summary(t.j().db(), arc1, nullptr)->summary == summary));
+  REQUIRE(t.j().run(t.j().home().streams().forget_clock(arc1)));
+  CHECK(read_summary(t.j().db(), arc1, nullptr)->keys.empty());
 }
 
 TEST_CASE("an arc with a leftover is not seeded", "[transfer][seed]") {

@@ -28,6 +28,17 @@ void put_passed(engine::Batch& batch, ArcId arc, const Passed& passed) {
   }
 }
 
+/// Includes the parts that a seed or a stream has copied. If they cannot be listed, a malformed row
+/// makes read_summary() ignore them.
+void discard_summary(engine::Batch& batch, engine::Db& db, ArcId arc) {
+  if (const Result<StoredSummary> stored = read_summary(db, arc, nullptr)) {
+    batch.remove(changes_table, summary_key(arc));  // its write may still be queued
+    for (const std::string& key : stored->keys) batch.remove(changes_table, key);
+  } else {
+    batch.put(changes_table, summary_key(arc), std::string(1, '\0'));
+  }
+}
+
 /// Of this node's copy alone; other errors are of the node, or of the moment.
 bool cannot_be_read(const Error& error) {
   return error.code == ErrorCode::corruption || error.code == ErrorCode::io;
@@ -431,7 +442,7 @@ Task<Status> StreamMerger::forget_clock(ArcId id) {
   if (arc.dropping) co_return being_dropped(id);
   engine::Batch batch;
   batch.put(clocks_table, clock_key(id), encode_clock(DotSet(), arc.parted));
-  batch.remove(changes_table, summary_key(id));  // rows that it relies on may be lost too
+  discard_summary(batch, parts_.db, id);  // rows that it relies on may be lost too
   batch.remove(clocks_table, stream_key(id));
   UniqueFunction<void()> install([&arc] { forget(arc, true); });
   const Status durable = co_await committer_.queue(id, std::move(batch), std::move(install));

@@ -15,7 +15,7 @@ constexpr int key_count = 200;
 
 SimClusterOptions slow_seeds() {
   SimClusterOptions options{.nodes = 1, .arcs = 32, .transfer_bytes_per_second = 8 << 10};
-  options.repair.chunk_keys = 2;
+  options.repair.chunk_keys = options.repair.seed_chunk_keys = 2;
   options.repair.seed_bytes = 0;
   options.configure = [](NodeId, NodeConfig& config) { config.scrub_bytes_per_second = 0; };
   return options;

@@ -71,7 +71,7 @@ inline constexpr ScrubTimes frequent_scrubs{
 /// For a third, the histories of documents are trimmed however short they are.
 /// For three in five, arcs are seeded however small they are.
 inline void vary_chunks(SimClusterOptions& options, std::uint64_t seed) {
-  if (seed % 4 < 2) options.repair.chunk_keys = 1 + seed / 4 % 4;
+  if (seed % 4 < 2) options.repair.chunk_keys = options.repair.seed_chunk_keys = 1 + seed / 4 % 4;
   if (seed % 3 == 0) options.repair.history_bytes = 0;
   if (seed % 5 < 3) options.repair.seed_bytes = 0;
   options.random_value_files = true;

@@ -45,6 +45,8 @@ struct RepairLimits {
   std::size_t history_bytes = history_size_kept;  ///< StableWrites::kept_bytes.
   /// Arcs of this mean size are seeded. It grows in proportion for rings of more than 256 arcs.
   std::uint64_t seed_bytes = std::uint64_t{256} << 10;
+  /// A seed merges nothing, so its chunks may have enough keys to reach their byte limit.
+  std::size_t seed_chunk_keys = 8192;
 
   /// `grace` for the writes of another region, which may wait in the queue of the link.
   Duration remote_grace() const { return 2 * grace; }

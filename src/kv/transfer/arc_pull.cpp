@@ -11,6 +11,7 @@
 #include "kv/wire/call.hpp"
 #include "runtime/bulk_call.hpp"
 #include "runtime/on_lane.hpp"
+#include "runtime/when_all.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -114,6 +115,11 @@ Status check_chunk(const Chunk& chunk, const engine::Range& arc, const std::stri
   return {};
 }
 
+template <class T>
+Task<void> await_into(Task<T> task, T& result) {
+  result = co_await std::move(task);
+}
+
 }  // namespace
 
 bool is_transient(ErrorCode code) {
@@ -177,8 +183,8 @@ Task<Status> ArcPull::stream_seed(ArcSeed& seed) {
   if (!round) co_return round.error();
   const Status begun = co_await seed.begin(round->clock);
   if (!begun) co_return begun;
+  Result<Chunk> chunk = co_await fetch(true, false);
   do {
-    Result<Chunk> chunk = co_await fetch(true, false);
     if (!chunk) co_return chunk.error();
     // The clock alone would not say what those objects have replaced.
     if (!take_passed(*chunk).empty())
@@ -186,7 +192,11 @@ Task<Status> ArcPull::stream_seed(ArcSeed& seed) {
     if (const Status valid = check_chunk(*chunk, arc_range(order_.arc), position_, {}); !valid)
       co_return valid;
     advance_to(chunk->end);
-    const Status added = co_await seed.add(std::move(*chunk));
+    Status added;
+    std::vector<Task<void>> steps;
+    steps.push_back(await_into(seed.add(std::move(*chunk)), added));
+    if (!position_.empty()) steps.push_back(await_into(fetch(true, false), chunk));
+    co_await when_all(parts_.clock, std::move(steps));
     if (!added) co_return added;
   } while (!position_.empty());
   co_return Status();

@@ -18,6 +18,7 @@ struct TransferSource::Session {
   NodeId receiver{};
   ArcId arc;
   Epoch epoch = 0;
+  bool seeds = false;  // the receiver gets no writes of the arc yet
   Instant used;
   Instant snapshot_taken;
   ArcSnapshot at;  // of the present round
@@ -120,10 +121,10 @@ Task<Result<Opened>> TransferSource::open(NodeId from, OpenOrder order) {
     sessions_.erase(id);
     co_return clock.error();
   }
-  if (const auto view = parts_.metadata.view();
-      view->target() && view->is_assigned(from, order.arc.arc, order.arc.n) &&
-      !view->replicas(order.arc.arc, order.arc.n).contains(from))
-    parts_.home.streams().note_seeded(order.arc, order.epoch);
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  session->seeds = view->target() && view->is_assigned(from, order.arc.arc, order.arc.n) &&
+                   !view->replicas(order.arc.arc, order.arc.n).contains(from);
+  if (session->seeds) parts_.home.streams().note_seeded(order.arc, order.epoch);
   Opened opened{id, std::move(*clock)};
   if (parts_.metadata.view()->supports(Feature::range_streams))
     opened.record = record_beyond(order.arc, record, opened.clock);
@@ -186,6 +187,7 @@ Task<Result<Chunk>> TransferSource::read_chunk(NodeId from, ChunkOrder order) {
   if (order.archive && session->archive.db == nullptr)
     session->archive = {&parts_.db, parts_.db.snapshot(), parts_.metadata.view(), order.arc};
   ScanLimits limits = parts_.limits.scan;
+  if (session->seeds) limits.keys = parts_.limits.seed_keys;
   limits.bytes = std::min(limits.bytes, order.bytes != 0 ? order.bytes : chunk_bytes_default);
   auto work = [difference = session->difference, archive = order.archive,
                at = order.archive ? session->archive : session->at, start = std::move(order.start),

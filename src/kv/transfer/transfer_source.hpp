@@ -25,6 +25,7 @@ struct TransferSourceLimits {
   Duration snapshot_age = std::chrono::hours(1);  ///< Snapshots keep old versions from compaction.
   /// A chunk is merged in one go and becomes one batch of the log: clients wait for both.
   ScanLimits scan = {};
+  std::size_t seed_keys = scan.keys;  ///< Replaces `scan.keys` in the chunks of a seed.
 };
 
 /// Answers receivers about the arcs at home on one loop; for use on that loop only.

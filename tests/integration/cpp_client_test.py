@@ -11,6 +11,8 @@ class CppClient(ClientCluster):
     def test_every_case_passes(self):
         self.proxy.commands.update(kill=self.kill_seed, restart=self.restart_seed, admin=self.admin,
                                    kill_proxied=self.kill_proxied, restart_proxied=self.restart_proxied)
+        self.admin("PUT", "/v1/buckets/old-values",
+                   {"conflict": "strong", "shards": 1, "history": 3600, "old_values": True})
         settings = {"SEED": self.seed, "PROXY_PORT": str(self.proxy.server_port), "TOKEN": self.token,
                     "CA": self.ca_file, "OTHER_CA": self.other_ca_file, "CERT": self.cert_file, "KEY": self.key_file,
                     "READER_TOKEN": self.reader_token, "FOLDER": self.temporary,

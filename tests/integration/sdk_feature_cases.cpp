@@ -66,6 +66,46 @@ TEST_CASE("a watch has commit times and expiry, and marks only on request") {
   CHECK(bucket.history().value().bytes > 0);
 }
 
+TEST_CASE("a watch from a time has old values, and needs the permission history") {
+  ClientOptions options = direct_options();
+  options.token = setting("ADMIN_TOKEN");
+  const Bucket bucket = Client::open(options).value().bucket("old-values");
+  bucket.put("k", "first").value();
+  Watch live = bucket.watch().value();
+  bucket.put("k", "second").value();
+  const CommitTime time = live.next(60s).value().value().time.value();
+  WatchOptions past{.values = true, .old = true, .since_time = time};
+  const Event event = bucket.watch(past).value().next(60s).value().value();
+  CHECK(event.old.value().data == "first");
+  CHECK(event.values.at(0).data == "second");
+  CHECK(verdict(direct("old-values").watch(past)) == "not applied: forbidden");
+  past.since = "0";
+  CHECK(verdict(bucket.watch(past)) == "not applied: invalid_argument");
+}
+
+TEST_CASE("a reconnecting watch outlasts an outage, but not a denial") {
+  const Bucket bucket = proxied("eventual", 2s);
+  Watch watch = bucket.watch({.prefix = "outage/", .reconnect = true}).value();
+  script("no_quorum*");
+  direct("eventual").put("outage/k", "v").value();
+  CHECK(!watch.next(100ms).value());
+  script("pass*");
+  CHECK(watch.next(60s).value().value().key == "outage/k");
+  script("forbid*");
+  CHECK(verdict(watch.next(5s)) == "not applied: forbidden");
+  script("pass*");
+}
+
+TEST_CASE("a first copy does without marks if a node rejects them, unless they were requested") {
+  const Bucket bucket = proxied("eventual");
+  bucket.put("unmarked/k", "v").value();
+  script("invalid", "GET /v1/watch");
+  Watch copy = bucket.watch({.prefix = "unmarked/", .since = "0"}).value();
+  CHECK(copy.next(60s).value().value().key == "unmarked/k");
+  script("invalid", "GET /v1/watch");
+  CHECK(verdict(bucket.watch({.since = "0", .marks = true})) == "not applied: invalid_argument");
+}
+
 TEST_CASE("a get returns metadata that is too large for headers") {
   const Bucket bucket = direct("strong");
   Metadata many;

@@ -6,6 +6,7 @@
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"
 #include "tests/many/changes.hpp"
+#include "tests/node/disk_probe.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/seeds.hpp"
@@ -195,6 +196,18 @@ TEST_CASE("a cursor lasts for the history of its bucket") {
   CHECK(scene.becomes_exact(longer));
   scene.pass(10min);
   CHECK(scene.is_too_old(longer));
+}
+
+TEST_CASE("the dot log is trimmed while the disk is full") {
+  Scene scene(1, 1);
+  const Mirror mirror = scene.watched("usual");
+  scene.fill("usual", 5);
+  scene.pass(9min);
+  const DiskProbe probe{scene.cluster, first};
+  probe.leave_free(50'000);
+  scene.pass(2min);
+  REQUIRE(probe.metric(R"(writes_blocked{db="data",cause="disk_full"})") == 1);
+  CHECK(scene.is_too_old(mirror));
 }
 
 TEST_CASE("boots close although the leader restarts more often than the history lasts") {

@@ -135,6 +135,16 @@ class Delivery(TriggerTest):
         self.await_output(paused, "standing by")
         self.assertEqual(self.seen(), [1])
 
+    def test_a_fenced_process_takes_the_lock_again_and_continues(self):
+        process, node = self.trigger("--ttl", "600"), self.cluster.nodes[0]
+        lease = node.ask("GET", f"/v1/locks/triggers/dynamodb/{self.source.name}/test").json()["lease"]
+        self.assertEqual(node.ask("DELETE", f"/v1/leases/triggers/{lease}").status, 204)
+        self.put(1)
+        self.await_output(process, "the lock was lost")
+        self.put(2)
+        self.await_change(2)
+        self.assertEqual(list(dict.fromkeys(self.seen())), [1, 2])
+
     def test_concurrency_bounds_the_requests_in_flight(self):
         busy = threading.Lock()
 

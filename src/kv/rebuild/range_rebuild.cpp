@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "base/coding.hpp"
 #include "kv/flow/committed.hpp"
+#include "kv/storage/summary_rows.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/transfer/regional_mark.hpp"
 #include "runtime/coroutine.hpp"
@@ -78,6 +79,28 @@ Result<engine::Batch> without_stale_arcs(engine::Db& db, const std::set<ArcId>& 
   return batch;
 }
 
+/// Adds a malformed part to each summary, so that read_summary() ignores all parts. A trim that is
+/// running cannot remove it, as long as `name` is new.
+Task<Status> invalidate_summaries(RepairedNode& node, std::string name) {
+  const std::vector<ArcId> arcs = co_await node.homes.homes().arcs();
+  engine::Batch batch;
+  for (const ArcId arc : arcs)
+    if (node.metadata.view()->watches(arc.n)) add_summary(batch, arc, name);
+  if (batch.empty()) co_return Status();
+  co_return co_await committed(node.db, std::move(batch), engine::Durability::disk);
+}
+
+/// With a summary, a watch would take the rows that `change` loses for writes to other buckets.
+/// The second pass covers what was summarized meanwhile.
+Task<Status> with_summaries_lost(RepairedNode& node, std::uint64_t file, Task<Status> change) {
+  const std::string before = "before " + std::to_string(file);
+  const std::string after = "after " + std::to_string(file);
+  Status done = co_await invalidate_summaries(node, before);
+  if (done) done = co_await std::move(change);
+  if (done) done = co_await invalidate_summaries(node, after);
+  co_return done;
+}
+
 }  // namespace
 
 Task<Status> RangeRebuild::load(std::function<void()> waiting) {
@@ -107,6 +130,8 @@ Task<Status> RangeRebuild::quarantine(engine::Damage damage) {
     return quarantine_replicated(std::move(damage));
   if (damage.lost && damage.table == names_table)
     return with_indexes_lost({whole_ring, true}, discard(std::move(damage)));
+  if (damage.lost && damage.table == changes_table)
+    return with_summaries_lost(parts_.node, damage.file, discard(damage));
   // A gap in the dot log makes peers stream the arc, and anti-entropy delivers what a lost hint
   // held.
   return discard(std::move(damage));

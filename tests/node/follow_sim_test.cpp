@@ -1,4 +1,5 @@
-// Random runs of `ouro backup follow` while nodes fail and a bucket doubles its shards.
+// Random runs of `ouro backup follow` while nodes fail, clocks jump, shards split and logs are
+// lost.
 #include "backup/http_cluster.hpp"
 #include "backup/log/follower.hpp"
 #include "backup/log/log_catalog.hpp"
@@ -16,6 +17,7 @@
 #include <fmt/format.h>
 
 #include <map>
+#include <set>
 
 namespace ouro::node::follow_sim_test {
 namespace {
@@ -46,6 +48,7 @@ class FollowedRun {
     const backup::FollowOptions options{.interval = 2s, .destination = "/log", .base = {1}};
     backup::Follower follower(*api_, repository_, options);
     REQUIRE(follower.open().has_value());
+    stopping_ = false;
     const SimTransport::Running one = transport_.start(write()), other = transport_.start(write());
     for (int step = 0; step < 20; ++step) {
       REQUIRE(follower.poll().has_value());
@@ -53,6 +56,8 @@ class FollowedRun {
       if (follower.wanted_base() != 0 || step == 12)
         REQUIRE(backup::create_backup(*api_, bases, options.base).has_value());
       if (step == 4) must({"PATCH", "/v1/buckets/bank", R"({"shards":4})"});
+      if (step % 10 == 1) attach_lease(step);
+      skew_clock();
       if (step >= 4 && random_.one_in(3)) disturb();
       environment_.wait(1s);
     }
@@ -64,10 +69,66 @@ class FollowedRun {
     REQUIRE(follower.flush().has_value());
   }
 
-  void check_random_times() {
+  void overflow_history() {
+    must({"PATCH", "/v1/buckets/bank", R"({"history_mib":1})"});
+    for (int i = 0; i < 12; ++i) must({"PUT", "/v1/kv/bank/large", large_value()});
+    must({"DELETE", "/v1/kv/bank/large"});
+    cluster_.scheduler().run_for(15s);
+    // A node may still have the trimmed changes in memory.
+    for (const NodeId node : cluster_.nodes()) {
+      cluster_.kill(node);
+      cluster_.start(node);
+    }
+    await_health();
+  }
+
+  /// The bucket is idle, so the survivor has every acknowledged write.
+  void recover_by_force() {
+    const NodeId survivor = any_node();
+    cluster::RecoverShards recover;
+    recover.name = "bank";
+    recover.era = cluster_.state(survivor)->strong.at("bank").era;
+    recover.survivors = {{0, survivor}};
+    REQUIRE(cluster_.carry_out(survivor, recover, 20s).has_value());
+    REQUIRE(cluster_.wait(
+        90s, [&] { return cluster_.state(survivor)->strong.at("bank").shards.front().settled; }));
+    await_health();
+  }
+
+  /// Each key is written again once it was read, so the backlog always exceeds a page.
+  void check_round_under_load() {
+    constexpr std::size_t keys = 48;
+    must({"PUT", "/v1/buckets/busy", R"({"conflict":"lww","history":3600,"pw":2})"});
+    await_health();
+    const BucketGeneration bucket{"busy", api_->bucket("busy", false)->info.generation};
+    Result<ChangePage> page = api_->changes(bucket, "now");
+    REQUIRE(page.has_value());
+    for (std::size_t i = 0; i < keys; ++i)
+      must({"PUT", fmt::format("/v1/kv/busy/{}", i), large_value()});
+    std::set<std::string> seen;
+    const auto rewrite = [&](const BackupChange& change) {
+      seen.emplace(change.key);
+      must({"PUT", fmt::format("/v1/kv/busy/{}", change.key), large_value()});
+      return Status();
+    };
+    std::size_t pages = 0;
+    do {
+      ++pages;
+      REQUIRE(pages < keys);
+      page = api_->changes(bucket, page->cursor);
+      REQUIRE(page.has_value());
+      const Status decoded = for_each_change(page->changes, rewrite);
+      REQUIRE(decoded.has_value());
+    } while (page->resolved == 0);
+    CHECK(pages > 1);
+    CHECK(seen.size() == keys);
+  }
+
+  void check_random_times(long bank_intervals) {
     const auto ranges = backup::list_ranges(repository_, *repository_.backup_ids());
     INFO(environment_.notices);
-    REQUIRE(std::ranges::count(*ranges, "bank", &backup::RestorableRange::bucket) == 1);
+    REQUIRE(std::ranges::count(*ranges, "bank", &backup::RestorableRange::bucket) ==
+            bank_intervals);
     REQUIRE(ranges->back().bucket == "notes");
     for (const backup::RestorableRange& each : *ranges) {
       CHECK(check_at(each.bucket, each.range.to) > 0);
@@ -136,8 +197,30 @@ class FollowedRun {
                        from, to, 1 + random_.below(1000), receipt);
   }
 
+  static std::string large_value() { return std::string(std::size_t{256} << 10, '0'); }
+
+  NodeId any_node() { return cluster_.nodes().at(random_.below(cluster_.nodes().size())); }
+
+  /// A restore that had the leased value would not sum to 0.
+  void attach_lease(int step) {
+    await_health();
+    const std::string target = fmt::format("/v1/kv/bank/leased{}", step);
+    must({"PUT", target, "0"});
+    const RestResponse granted = must({"POST", "/v1/leases/bank", R"({"ttl":10})"});
+    RestRequest put("PUT", target, "1");
+    put.fields.emplace_back("Ouro-Lease", nlohmann::json::parse(granted.body).value("lease", ""));
+    must(put);
+  }
+
+  /// Stays within `clock_error`.
+  void skew_clock() {
+    const NodeId node = any_node();
+    const Duration skew = std::chrono::milliseconds(random_.below(601)) - 300ms;
+    cluster_.machine(node).wall().jump(skew - std::exchange(skews_[node], skew));
+  }
+
   void disturb() {
-    const NodeId node = cluster_.nodes().at(random_.below(cluster_.nodes().size()));
+    const NodeId node = any_node();
     if (random_.one_in(2)) return cluster_.network().stall(node, 2s);
     cluster_.kill(node);
     cluster_.start(node);
@@ -154,10 +237,11 @@ class FollowedRun {
     return sim::run(cluster_.scheduler(), sim::outside, std::move(sending), 2min).value();
   }
 
-  void must(const RestRequest& request) {
-    const RestResponse response = ask(request);
+  RestResponse must(const RestRequest& request) {
+    RestResponse response = ask(request);
     CAPTURE(request.target, response.body);
     REQUIRE(response.status / 100 == 2);
+    return response;
   }
 
   Result<client::Answer> send_for_command(const sdk::Request& request) {
@@ -175,6 +259,7 @@ class FollowedRun {
   backup::Repository repository_{store_, environment_, nullptr, 3600s};
   std::unique_ptr<backup::Cluster> api_;
   bool stopping_ = false;
+  std::map<NodeId, Duration> skews_;
   std::map<std::string, std::map<std::string, Write>> writes_;  // by bucket and key
 };
 
@@ -183,8 +268,25 @@ TEST_CASE("every restorable time has whole transactions and the writes before it
     INFO("replay with OURO_SIM_SEED=" << seed);
     FollowedRun run(seed);
     run.follow_under_faults();
-    run.check_random_times();
+    run.check_random_times(1);
   }
+}
+
+TEST_CASE("trimming and a forced recovery each leave a gap between intervals", "[follow]") {
+  for (const std::uint64_t seed : Seeds(1, 1)) {
+    INFO("replay with OURO_SIM_SEED=" << seed);
+    FollowedRun run(seed);
+    run.follow_under_faults();
+    run.recover_by_force();
+    run.follow_under_faults();
+    run.overflow_history();
+    run.follow_under_faults();
+    run.check_random_times(3);
+  }
+}
+
+TEST_CASE("a round of an eventual bucket ends although no page catches up", "[follow]") {
+  FollowedRun(1).check_round_under_load();
 }
 
 }  // namespace

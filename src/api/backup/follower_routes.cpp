@@ -82,6 +82,8 @@ Task<std::optional<Problem>> fill_change_page(const Services& with, ChangeSource
     page.resolved = std::max(page.resolved, batch.resolved);
     const bool caught_up =
         page.resolved != 0 && (!is_strong || page.resolved + resolved_age_max >= page.time);
+    // A round that an earlier request began has left newer changes unread.
+    page.more = caught_up && !is_strong && page.resolved < page.time;
     if (caught_up || batch.problem || with.shutdown.stop_requested()) co_return std::nullopt;
   }
   page.more = !page.changes.empty();

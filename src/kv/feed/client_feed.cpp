@@ -128,10 +128,6 @@ Failure ClientFeed::cannot_follow(const cluster::View& view) const {
   return naming_regions(std::move(failure), view, quorum.replicas);
 }
 
-Task<Outcome<FeedCursor>> ClientFeed::resolve(std::string token, Instant deadline) {
-  return issuer_.resolve(std::move(token), deadline);
-}
-
 Task<std::optional<Failure>> ClientFeed::begin(std::optional<FeedCursor> from, Instant deadline) {
   while (true) {
     const std::shared_ptr<const cluster::View> view = context_.with.metadata.view();
@@ -164,6 +160,7 @@ Task<std::optional<Failure>> ClientFeed::begin(std::optional<FeedCursor> from, I
 
 void ClientFeed::subscribe(std::shared_ptr<BucketFollower> follower) {
   own_.reset();
+  finished_.clear();
   backlog_ = ValueBacklog();  // the position that the watch resumes from is before it
   subscription_.emplace(context_, std::move(follower), request_.prefix, *timer_);
 }
@@ -178,6 +175,10 @@ void ClientFeed::start_after(const FeedCursor& from, const ArcClocks* present) {
   for (const ring::Arc arc : arcs_in(view)) {
     std::optional<DotSet> known = from.told(arc, view.ring().arc_count());
     if (known && present != nullptr) known = known->intersection(*(*present)[arc]);
+    if (known && has_finished_round(arc, *known)) {
+      finished_[arc] = std::move(known);
+      continue;
+    }
     SharedClock told = known ? std::make_shared<const DotSet>(*std::move(known)) : nullptr;
     copying_ = copying_ || !told;
     if (!told || request_.brief || !subscription_->join(arc, told))
@@ -243,17 +244,6 @@ Task<Outcome<bool>> ClientFeed::is_undone(const FeedCursor& from, Instant deadli
   for (const auto& [arc, dots] : unconfirmed)
     if (!surveyed->at(arc).anywhere.covers(dots)) co_return true;
   co_return false;
-}
-
-Task<std::optional<Failure>> ClientFeed::begin_round(Instant deadline) {
-  const std::shared_ptr<const cluster::View> view = subscription_->follower().view();
-  Round round{context_.clock().wall()};
-  Outcome<SurveyedArcs> surveyed = co_await survey(arcs_in(*view), deadline);
-  if (!surveyed) co_return surveyed.error();
-  round.goal.arc_count = view->ring().arc_count();
-  for (auto& [arc, clocks] : *surveyed) round.goal.arcs[arc] = std::move(clocks.possibly_agreed);
-  round_ = std::move(round);
-  co_return std::nullopt;
 }
 
 // A mark goes out with the events that complete it: a feed that resumes behind them cannot tell.
@@ -453,13 +443,15 @@ FeedCursor ClientFeed::position() const {
   cursor.region = region_in(view);
   subscription_->describe(cursor);
   if (own_) own_->describe(cursor);
+  for (const auto& [arc, told] : finished_) cursor.arcs[arc] = told;
   backlog_.rewind(cursor);
   return cursor;
 }
 
 Task<Outcome<std::string>> ClientFeed::cursor(Instant deadline) {
+  if (round_) co_return co_await cursor_with_round(deadline);
   BucketFollower& follower = subscription_->follower();
-  const bool level = !own_ && backlog_.empty() && subscription_->is_level();
+  const bool level = !own_ && finished_.empty() && backlog_.empty() && subscription_->is_level();
   const std::uint64_t version = follower.version();
   const std::uint64_t made = seconds_now();
   BucketFollower::IssuedCursor& last = follower.issued_cursor();

@@ -122,6 +122,7 @@ bool CompactionScheduler::begin_next_locked() {
 
 void CompactionScheduler::begin_locked(std::shared_ptr<const Version> version,
                                        CompactionPlan plan) {
+  check(!running_);
   if (!version->value_files().empty()) add_relocations(plan, *version, config_.options, room());
   running_ = std::make_shared<RunningCompaction>(
       std::make_unique<CompactionJob>(store_, std::move(version), std::move(plan),
@@ -198,6 +199,9 @@ Status CompactionScheduler::finish_running(std::unique_lock<std::mutex>& lock) {
 }
 
 Status CompactionScheduler::compact_table(TableId table, std::unique_lock<std::mutex>& lock) {
+  // Another paused caller may have begun a compaction while this one waited for the last.
+  while (running_)
+    if (Status finished = finish_running(lock); !finished) return finished;
   const auto version = state_.version();
   auto plan = pick_all(*version, table);
   if (!plan) return {};
@@ -209,7 +213,7 @@ Status CompactionScheduler::compact_table(TableId table, std::unique_lock<std::m
 Status CompactionScheduler::compact_all() {
   Pause pause(*this);
   if (errors_.is_unusable(LogKind::manifest)) return errors_.closed();
-  Status done = finish_running(pause.lock_);
+  Status done;
   for (std::size_t table = 0; done && table < config_.options.tables.size(); ++table)
     done = compact_table(static_cast<TableId>(table), pause.lock_);
   return done;

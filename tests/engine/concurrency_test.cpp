@@ -210,5 +210,32 @@ TEST_CASE("threads see whole batches, never older ones, and lose none", "[engine
   }
 }
 
+TEST_CASE("callers that compact at the same time take turns", "[engine][stress]") {
+  constexpr unsigned callers = 4, rounds = 100;
+  sim::FileSystem files;
+  ThreadLane commit, flush, compaction;
+  Options options = small_options();
+  options.memtables_max = options.level0_runs_stop = 2 * callers * rounds;  // no write is rejected
+  const auto opened = Db::open(options, files, {commit, flush, compaction});
+  REQUIRE(opened);
+  Db& db = **opened;
+  std::atomic<unsigned> failures{0};
+  const auto write_and_compact = [&](unsigned first) {
+    for (unsigned number = first; number < first + rounds; ++number) {
+      Batch batch;
+      batch.put(0, std::to_string(number), "value");
+      if (!db.commit_sync(std::move(batch), Durability::os) || !db.compact_sync()) ++failures;
+    }
+  };
+  std::vector<std::thread> threads;
+  for (unsigned i = 0; i < callers; ++i) threads.emplace_back(write_and_compact, i * rounds);
+  for (std::thread& thread : threads) thread.join();
+  CHECK(failures == 0);
+  for (unsigned number = 0; number < callers * rounds; ++number) {
+    const auto found = db.get(0, std::to_string(number));
+    REQUIRE((found && *found));
+  }
+}
+
 }  // namespace
 }  // namespace ouro::engine::concurrency_test

@@ -90,6 +90,7 @@ std::vector<api::NodeFault> FaultDetector::look(const SelfSigns& signs, Instant 
                       .text =
                           "has dropped changes of an eventual bucket before their time: GET "
                           "/v1/history/BUCKET on it tells which; raise that bucket's history_mib",
+                      .fix = "ouro bucket set BUCKET history_mib=MIB",
                       .advisory = true});
   faults.insert(faults.end(), signs.shard_faults.begin(), signs.shard_faults.end());
   add_conditions(signs.conditions, now, faults);

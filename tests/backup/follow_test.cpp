@@ -155,6 +155,7 @@ TEST_CASE("a time in a gap changes nothing, and the error names the nearest time
   const Error error = world.restore(FollowWorld::to(within)).error();
   CHECK(error.code == ErrorCode::not_found);
   CHECK(error.message.ends_with(rfc3339(before) + " and " + rfc3339(world.ranges()[1].from)));
+  CHECK(world.restored(after + second).ends_with("after its next write"));
   CHECK(world.target.contents().empty());
   for (const WallTime time : {before, after}) CHECK(world.restored(time) == world.past[time]);
 }
@@ -201,6 +202,8 @@ TEST_CASE("a missing, damaged or exchanged log object fails verification and lat
     }
     CHECK(world.log_problems() == 1);
     CHECK(world.restore(FollowWorld::to(after)).error().code == ErrorCode::corruption);
+    if (fault < 2)
+      CHECK(world.restored(after).find("intact up to " + rfc3339(before)) != std::string::npos);
     CHECK(world.target.contents().empty());
     CHECK(world.restored(before) == world.past[before]);
   }
@@ -214,6 +217,57 @@ TEST_CASE("a follower whose log was deleted does not build on the backups of tha
   world.step();
   world.step();
   CHECK(world.restored(latest_time) == world.live.contents());
+}
+
+TEST_CASE("a follower notices a missing object at its start or later, and takes a new base") {
+  for (const bool restarts : {true, false}) {
+    FollowWorld world;
+    world.live.change("key1", "second");
+    world.step();
+    world.store.objects.erase(world.store.names("log/").back());
+    world.step();
+    if (restarts) world.restart();
+    for (int i = 0; i < (restarts ? 2 : 360); ++i) world.step();
+    CHECK(world.restored(latest_time) == world.live.contents());
+    CHECK(world.store.names("manifests/").size() == 2);
+  }
+}
+
+TEST_CASE("a follower recovers at once when its destination is emptied") {
+  FollowWorld world;
+  world.following.interval = 100s;
+  world.step();
+  world.live.change("key1", "second");
+  world.step();
+  world.environment.wait(100s);
+  REQUIRE(world.follower->flush().has_value());
+  world.store.objects.clear();
+  world.step();
+  world.step();
+  CHECK(world.restored(latest_time) == world.live.contents());
+}
+
+TEST_CASE("restarts and lost cursors do not reset the lag of a bucket that waits for a base") {
+  FollowWorld world;
+  const WallTime last = world.step();
+  for (int i = 0; i < 4; ++i) {
+    world.live.change("key1", "never logged");
+    world.live.trimmed = world.live.history.size();
+    world.environment.wait(100s);
+    world.restart();
+    REQUIRE(world.follower->poll().has_value());
+    CHECK(world.live.followed.at(0).latest == last);
+  }
+}
+
+TEST_CASE("prune deletes the partial files of a killed follower, but not that of a running one") {
+  FollowWorld world;
+  const std::string left = world.store.names("log/").front() + ".partial-1";
+  const std::string current = log_object_name(world.live.info()->founding, 3) + ".partial-2";
+  for (const std::string& name : {left, current}) world.store.objects[name].bytes = "half";
+  REQUIRE(world.prune(1).has_value());
+  CHECK_FALSE(world.store.objects.contains(left));
+  CHECK(world.store.objects.contains(current));
 }
 
 TEST_CASE("prune runs beside the follower, and deletes the log before the oldest kept backup") {

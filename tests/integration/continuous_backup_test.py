@@ -47,7 +47,7 @@ class ContinuousBackup(BackupTest):
                         for each in self.backup("list", *self.where).get("intervals", []))
             return all(ends.get(bucket, 0) > time_us for bucket in buckets)
 
-        wait_until(has_passed, 60, "the log")
+        wait_until(has_passed, 60, "the log", interval=0.2)
 
     def now(self):
         """A time that is at least a millisecond from any write."""
@@ -140,6 +140,22 @@ class ContinuousBackup(BackupTest):
         call("DeleteTable")
         self.restore(text_of(before), "--table", "orders", "--as", "copy")
         self.assertEqual(call("Scan", TableName="copy")["Items"], [item])
+
+    def test_the_log_of_a_rebuilt_cluster_does_not_hide_that_of_the_lost_one(self):
+        self.create("b", conflict="strong", shards=1)
+        follower = self.follow("b")
+        self.node.put("k", "v", bucket="b")
+        before = self.now()
+        self.await_log(before, ["b"])
+        follower.terminate()
+        self.assertEqual(follower.wait(30), 0)
+        self.node, self.flags = self.single_node("rebuilt")
+        self.create("new")
+        self.follow("new")
+        at = ("restore", *self.where, *self.flags, "--at")
+        self.assertIn("earlier cluster's continues 000001", self.failure(2, *at, "latest"))
+        self.assertIn("--backup 000001", self.failure(3, *at, text_of(before)))
+        self.assertEqual(self.restore("latest", "--backup", "1")["keys"], 1)
 
     def test_doctor_warns_of_lag_until_the_report_is_cleared(self):
         def grades():

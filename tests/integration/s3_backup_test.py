@@ -14,6 +14,7 @@ import socket
 import subprocess
 import tempfile
 import threading
+import time
 
 import cluster
 import s3_mock
@@ -92,6 +93,32 @@ class ServerTests:
         self.assertEqual(self.backup("create", destination, *self.flags)["chunks_written"], 0)
         self.assertTrue(all(each["ok"] for each in self.backup("verify", destination)["backups"]))
         self.backup("restore", destination, *self.flags, "--bucket", "b", "--as", "copy")
+        self.assertEqual(contents(self.node, "copy"), contents(self.node, "b"))
+
+    def test_a_follower_survives_server_errors_and_broken_connections(self):
+        def await_log():
+            now_us = time.time() * 1e6
+            cluster.wait_until(
+                lambda: any(each["to_us"] > now_us for each in self.backup("list", self.url).get("intervals", [])),
+                60, "the log reaches the present", interval=0.5)
+
+        self.node.ask("PUT", "/v1/buckets/b", json.dumps({"conflict": "strong", "history": 3600}))
+        faults = itertools.cycle([500, "reset", None, None])
+        self.proxy.fault = lambda method, path: next(faults) if method == "PUT" and "/log/" in path else None
+        follower = subprocess.Popen([cluster.OURO, "backup", "follow", self.url, "--interval", "1s", *self.flags],
+                                    env={**os.environ, **self.environment})
+        self.addCleanup(follower.wait)
+        self.addCleanup(follower.kill)
+        await_log()
+        fill(self.node, "b", 200, "first")
+        self.backup("create", self.url, *self.flags)
+        fill(self.node, "b", 100, "second")
+        self.assertGreater(self.backup("prune", self.url, "--keep", "1")["log_objects_deleted"], 0)
+        await_log()
+        follower.terminate()
+        self.assertEqual(follower.wait(30), 0)
+        self.assertGreater(self.backup("verify", self.url)["log_objects"], 0)
+        self.backup("restore", self.url, *self.flags, "--at", "latest", "--bucket", "b", "--as", "copy")
         self.assertEqual(contents(self.node, "copy"), contents(self.node, "b"))
 
     def test_wrong_credentials_and_buckets_fail_at_once(self):

@@ -21,6 +21,8 @@ namespace {
 constexpr std::size_t followed_buckets_max = 1000;
 /// Each report is a change of the cluster's metadata.
 constexpr Duration follower_report_interval = std::chrono::minutes(1);
+/// The whole log is listed once in so many objects, to notice missing ones.
+constexpr std::uint64_t objects_per_log_check = 360;
 
 void begin_successor(LogObject& object) {
   ++object.sequence;
@@ -33,6 +35,32 @@ void begin_successor(LogObject& object) {
     log.definitions.clear();
     std::string().swap(log.changes);  // frees its memory
   }
+}
+
+/// From when the lag of a bucket without an open interval counts. It comes from the log, so that a
+/// follower that keeps restarting or losing its cursor does not appear to keep up.
+WallTime unrestorable_since(const BucketLog& log) {
+  WallTime time = log.since;
+  for (const LogInterval& interval : log.intervals) time = std::max(time, interval.to);
+  return time;
+}
+
+/// Closes the intervals that need a missing object, so that their buckets get a new base.
+void close_broken_intervals(LogObject& next, const std::vector<std::uint64_t>& present,
+                            Environment& environment) {
+  std::uint64_t missing = next.sequence - 1;
+  for (auto at = present.rbegin(); at != present.rend() && *at >= missing; ++at) missing = *at - 1;
+  std::vector<std::string> broken;
+  for (auto& [name, log] : next.buckets) {
+    if (std::ranges::none_of(log.intervals, &LogInterval::open)) continue;
+    for (LogInterval& interval : log.intervals)
+      if (interval.first <= missing) interval.open = false;
+    if (std::ranges::none_of(log.intervals, &LogInterval::open)) broken.push_back(name);
+  }
+  if (!broken.empty())
+    environment.notify(
+        fmt::format("warning: {} is missing, so these buckets need a new base backup: {}",
+                    log_object_name(next.founding, missing), some_names(broken)));
 }
 
 }  // namespace
@@ -65,6 +93,7 @@ Status Follower::open() {
     next_.hash = {};
   }
   begin_successor(next_);
+  close_broken_intervals(next_, sequences, environment_);
   return {};
 }
 
@@ -83,11 +112,17 @@ Result<bool> Follower::poll() {
   info_ = *info;
   note_buckets();
   if (const Status found = find_bases(); !found) return found.error();
+  const std::uint64_t sequence = next_.sequence;
   Result<bool> more = read_buckets();
   if (!more) return more;
   if (urgent_) report_at_ = {};
   if (std::exchange(urgent_, false) || environment_.elapsed() >= flush_at_)
     if (const Status written = flush(); !written) return written.error();
+  if (next_.sequence / objects_per_log_check != sequence / objects_per_log_check) {
+    Result<LogInventory> logs = repository_.list_logs();
+    if (!logs) return logs.error();
+    close_broken_intervals(next_, (*logs)[next_.founding], environment_);
+  }
   if (!dirty_ && environment_.elapsed() >= report_at_) report();
   return more;
 }
@@ -124,7 +159,7 @@ void Follower::note_buckets() {
     if (!log.followed) continue;
     log.followed = !log.cursor.empty() || std::ranges::binary_search(info_.history_buckets, name);
     if (log.followed) {
-      progress_.try_emplace(name, Progress{info_.time});
+      progress_.try_emplace(name);
       continue;
     }
     environment_.notify("bucket " + name + " is no longer followed");
@@ -145,7 +180,8 @@ void Follower::note_buckets() {
 }
 
 Status Follower::find_bases() {
-  if (wanted_base() == 0 && environment_.elapsed() < search_at_) return {};
+  const bool had_bases = wanted_base() == 0;
+  if (had_bases && environment_.elapsed() < search_at_) return {};
   search_at_ = environment_.elapsed() + options_.interval;
   const Result<std::vector<std::string>> ids = repository_.backup_ids();
   if (!ids) return ids.error();
@@ -158,6 +194,8 @@ Status Follower::find_bases() {
       environment_.notify("warning: the log cannot build on a backup: " + examined.error().message);
   }
   examined_ = std::set<std::string>(ids->begin(), ids->end());
+  // If the destination was emptied, the next backup is a base only if it finds a log there.
+  if (had_bases && wanted_base() != 0) dirty_ = urgent_ = true;
   return {};
 }
 
@@ -289,7 +327,7 @@ void Follower::reject(const std::string& name, const Error& error) {
   environment_.notify("warning: the restorable interval of bucket " + name +
                       " ends: " + error.message);
   end_intervals(log);
-  progress_.at(name) = Progress{info_.time};
+  progress_.at(name) = Progress{progress_.at(name).waiting_since};
   // No object may have changes from both sides of a gap.
   dirty_ = urgent_ = true;
 }
@@ -301,7 +339,8 @@ void Follower::report() {
     std::vector<LogInterval> open;
     std::ranges::copy_if(log.intervals, std::back_inserter(open), &LogInterval::open);
     const std::vector<TimeRange> times = restorable_ranges(open);
-    const TimeRange newest = times.empty() ? TimeRange{0, progress.waiting_since} : times.back();
+    const WallTime waiting_since = std::max(progress.waiting_since, unrestorable_since(log));
+    const TimeRange newest = times.empty() ? TimeRange{0, waiting_since} : times.back();
     ranges.push_back({{name, log.generation}, newest.from, newest.to});
   }
   const Status sent = cluster_.report_follower(options_.destination, ranges);

@@ -46,10 +46,15 @@ Error not_restorable(const std::string& name, const BucketLog& log, WallTime tim
     return {ErrorCode::not_found,
             "the log has no restorable time of bucket " + name +
                 "; nothing was changed. Select other buckets with --bucket, or omit --at"};
-  return {ErrorCode::not_found,
-          fmt::format("bucket {} cannot be restored to {}; nothing was changed. The nearest {} {}",
-                      name, rfc3339(time), nearest.size() == 1 ? "time is" : "times are",
-                      fmt::join(nearest, " and "))};
+  const bool is_pending = std::ranges::any_of(log.intervals, [time](const LogInterval& each) {
+    return each.open && each.to != 0 && each.to < time;
+  });
+  return {
+      ErrorCode::not_found,
+      fmt::format(
+          "bucket {} cannot be restored to {}; nothing was changed. The nearest {} {}{}", name,
+          rfc3339(time), nearest.size() == 1 ? "time is" : "times are", fmt::join(nearest, " and "),
+          is_pending ? ". If the follower is running, repeat this after its next write" : "")};
 }
 
 }  // namespace

@@ -4,6 +4,9 @@
 #include "backup/operations/catalog.hpp"
 #include "backup/operations/restore_tables.hpp"
 #include "base/coding.hpp"
+#include "runtime/time_text.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <numeric>
@@ -23,10 +26,53 @@ std::string scratch_key(const std::string& bucket, std::string_view key) {
   return bytes;
 }
 
-bool has_restorable_time(const LogObject& head) {
-  return std::ranges::any_of(head.buckets, [](const auto& entry) {
-    return !restorable_ranges(entry.second.intervals).empty();
-  });
+/// Over all buckets of a log.
+struct LogExtent {
+  WallTime from = latest_time;
+  WallTime to = 0;
+  std::string base{};  // the newest that serves the given time; empty if none does
+};
+
+LogExtent extent_of(const LogObject& head, WallTime time) {
+  LogExtent extent;
+  for (const auto& [name, log] : head.buckets) {
+    for (const LogInterval& interval : log.intervals) {
+      if (interval.to == 0) continue;
+      extent.from = std::min(extent.from, interval.from);
+      extent.to = std::max(extent.to, interval.to);
+      if (time == latest_time || (interval.from <= time && time <= interval.to))
+        extent.base = std::max(extent.base, interval.base);
+    }
+  }
+  return extent;
+}
+
+/// The follower of a rebuilt cluster may start before the restore. Its log must not hide that of
+/// the lost cluster: an error if only that has the time, or if its base has far more keys.
+Status check_earlier_logs(Repository& repository, const LogObject& head,
+                          const std::vector<LogObject>& others, WallTime time) {
+  const LogExtent own = extent_of(head, time);
+  LogExtent earlier;
+  for (const LogObject& other : others)
+    if (LogExtent each = extent_of(other, time);
+        !each.base.empty() && earlier.to < each.to && each.to < own.from)
+      earlier = std::move(each);
+  if (earlier.base.empty()) return {};
+  if (own.base.empty())
+    return Error{ErrorCode::not_found,
+                 fmt::format("this cluster's log begins at {}; nothing was changed. An earlier "
+                             "cluster's log has that time: select it with --backup {}",
+                             rfc3339(own.from), earlier.base)};
+  const Result<ManifestIndex> ours = repository.read_index(manifest_name(own.base));
+  if (!ours) return ours.error();
+  const Result<ManifestIndex> theirs = repository.read_index(manifest_name(earlier.base));
+  if (!theirs) return is_unusable(theirs.error()) ? Status() : theirs.error();
+  if (ours->summary.keys > theirs->summary.keys / 2) return {};
+  return Error{
+      ErrorCode::invalid_argument,
+      fmt::format("this cluster's log continues backup {}, which has {} keys, and an "
+                  "earlier cluster's continues {}; nothing was changed. Choose one with --backup",
+                  own.base, ours->summary.keys, earlier.base)};
 }
 
 Error broken_log(const std::string& what) {
@@ -92,6 +138,7 @@ Result<LogObject> PointInTime::choose_log(const ClusterInfo& target,
     logs->clear();
     (*logs)[base->summary.founding].push_back(journal.log_sequence);
   }
+  std::optional<LogObject> own;
   std::vector<LogObject> others;
   std::optional<Error> unreadable;
   for (const auto& [founding, sequences] : *logs) {
@@ -102,16 +149,24 @@ Result<LogObject> PointInTime::choose_log(const ClusterInfo& target,
       continue;
     }
     keep_intervals_of(*head, *bases);
-    if (!has_restorable_time(*head)) continue;
-    if (founding == target.founding) return head;
-    others.push_back(*std::move(head));
+    if (extent_of(*head, latest_time).base.empty()) continue;
+    if (founding == target.founding)
+      own = *std::move(head);
+    else
+      others.push_back(*std::move(head));
+  }
+  if (own) {
+    const Status meant = check_earlier_logs(repository_, *own, others, *options_.at);
+    if (!meant) return meant.error();
+    return *std::move(own);
   }
   if (unreadable && others.empty()) return *unreadable;
   if (others.empty())
     return Error{ErrorCode::not_found, "no log continues " +
                                            (options_.backup.empty() ? "a backup at the destination"
                                                                     : "backup " + bases->front()) +
-                                           "; nothing was changed. --at needs ouro backup follow"};
+                                           "; nothing was changed. Omit --at, or wait until ouro "
+                                           "backup follow has saved a restorable time"};
   if (others.size() > 1 || (unreadable && options_.backup.empty()))
     return Error{ErrorCode::invalid_argument,
                  "the destination has logs of several clusters; name a backup before that time "
@@ -163,9 +218,18 @@ Status PointInTime::fold_log(std::uint64_t founding) {
         next = std::min(next.value_or(first), first);
     return next;
   };
+  const auto intact_end = [&]() -> std::string {
+    WallTime from = 0, to = latest_time;
+    for (const Source& source : sources_) {
+      from = std::max(from, source.replay.interval.from);
+      to = std::min(to, source.complete_to);
+    }
+    return to < from ? "" : "; the log is intact up to " + rfc3339(to);
+  };
   const auto visit = [&](std::uint64_t sequence, const Result<LogObject>& object) -> Result<bool> {
     if (!object)
-      return is_damage(object.error()) ? broken_log(object.error().message) : object.error();
+      return is_damage(object.error()) ? broken_log(object.error().message + intact_end())
+                                       : object.error();
     if (std::exchange(folded, sequence) == sequence) return true;
     for (Source& source : sources_)
       if (const Status applied = fold(source, *object); !applied) return applied.error();
@@ -198,7 +262,7 @@ Status PointInTime::fold(Source& source, const LogObject& object) {
     if (point.time <= replay.time) source.complete_to = point.complete_to;
     source.done = source.done || point.time >= replay.time;
   }
-  if (log.strong) source.complete_to = replay.time;
+  if (log.strong && source.done) source.complete_to = replay.time;
   // The log is not sorted by stamp. Changes that the base already has do no harm: each is a key's
   // whole state, and all later ones of that key follow it.
   return for_each_change(log.changes, [&](const BackupChange& change) {

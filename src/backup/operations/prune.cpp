@@ -6,6 +6,7 @@
 #include "backup/operations/create.hpp"
 #include "backup/operations/journals.hpp"
 #include "backup/operations/parallel.hpp"
+#include "backup/store/directory_store.hpp"
 #include "base/text.hpp"
 
 #include <fmt/format.h>
@@ -135,6 +136,21 @@ Result<std::vector<std::string>> lock_for_pruning(Repository& repository,
   return deleted;
 }
 
+/// The files of writes that a killed follower left. That of a running one has no object yet.
+Status append_log_partials(Repository& repository, const LogInventory& logs,
+                           std::vector<std::string>& names) {
+  for (const auto& [founding, sequences] : logs) {
+    const std::string newest = log_object_name(founding, sequences.back());
+    const std::string folder = newest.substr(0, newest.rfind('/') + 1);
+    Status listed = repository.for_each(folder, [&](const StoredObject& object) {
+      if (object.name.find(partial_marker) == newest.size() && object.name < newest)
+        names.push_back(object.name);
+    });
+    if (!listed) return listed;
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& options) {
@@ -168,6 +184,8 @@ Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& op
   if (!names) return names.error();
   const Result<LogInventory> logs = repository.list_logs();
   if (!logs) return logs.error();
+  if (const Status listed = append_log_partials(repository, *logs, *names); !listed)
+    return listed.error();
   const std::vector<std::string> log_objects = expired_log_objects(*logs, kept);
   report.log_objects_deleted = log_objects.size();
   report.chunks_deleted = unused.size();

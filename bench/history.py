@@ -36,7 +36,7 @@ HISTORY = {"conflict": "strong", "shards": 1, "history": 3600, "old_values": Tru
 
 def create_bucket(cluster: Cluster, properties: object) -> None:
     call(cluster, "PUT", "/v1/buckets/records", properties)
-    call(cluster, "PUT", "/v1/kv/records/first", {})  # waits for a leader
+    cluster.contact().request("PUT", "/v1/kv/records/first", b"{}")  # waits for a leader
 
 
 def start_follower(cluster: Cluster, host: Cluster) -> None:

@@ -14,7 +14,8 @@ import sys
 import tempfile
 
 from indexes_instructions import KEYS, counted_cluster
-from indexes_servers import LATEST, ROOT, CouchDB, MongoDB, Ouro, Server, harness, order
+from indexes_orders import ROOT, harness, order
+from indexes_servers import LATEST, CouchDB, MongoDB, Ouro, Server
 
 ORDERS_PER_CUSTOMER = 100
 BATCH = 1000

@@ -10,7 +10,7 @@ import sys
 import time
 from collections.abc import Iterator, Sequence
 
-from indexes_servers import call, harness, order, wait
+from indexes_orders import call, harness, order, wait
 
 KEYS = 630
 CUSTOMERS = 50

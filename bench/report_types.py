@@ -10,7 +10,8 @@ from typing import Any
 import pymongo
 
 import dynamodb
-from indexes_servers import MongoDB, call, wait
+from indexes_orders import call, wait
+from indexes_servers import MongoDB
 
 CLIENTS = 16
 KEYS = 160

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """`ouro trigger` between a cluster and a handler on loopback."""
+import contextlib
 import http.server
 import json
 import pathlib
@@ -33,9 +34,10 @@ class Invocation(http.server.BaseHTTPRequestHandler):
         self.server.header_names.update(self.headers.keys())
         self.server.batches.append(records)
         status, body = self.server.respond(records)
-        self.send_response(status)
-        self.end_headers()
-        self.wfile.write(json.dumps(body).encode())
+        with contextlib.suppress(ConnectionError):  # the tests kill triggers
+            self.send_response(status)
+            self.end_headers()
+            self.wfile.write(json.dumps(body).encode())
 
 
 class TriggerTest(DynamoDBTest):
@@ -54,6 +56,14 @@ class TriggerTest(DynamoDBTest):
     def ouro(self, *words):
         done = run_ouro(*words, *self.cluster.cli_flags())
         self.assertEqual(done.returncode, 0, done.stderr)
+
+    def use_bucket(self, name, *properties):
+        """The source becomes a table in a new bucket with one shard, written through the last node."""
+        self.ouro("bucket", "set", name, "conflict=strong", "type=dynamodb", "shards=1", *properties)
+        resource = connect(self.cluster.nodes[-1].port, path=f"/v1/dynamodb/{name}")
+        self.addCleanup(resource.meta.client.close)
+        self.source = create_table(resource, "orders", {"id": "S"}, **stream())
+        self.flags += ["--bucket", name]
 
     def spawn(self, *words):
         with tempfile.NamedTemporaryFile(dir=self.temporary, delete=False) as log:
@@ -174,20 +184,41 @@ class Delivery(TriggerTest):
         self.source = self.table(suffix="2")
         self.assertEqual(self.trigger(says="has no stream").wait(SECONDS), 3)
 
+    def test_a_start_while_the_stream_is_off_saves_no_position(self):
+        self.source.update(StreamSpecification={"StreamEnabled": False})
+        self.assertEqual(self.trigger(says="error").wait(SECONDS), 3)
+        self.source.wait_until_exists(WaiterConfig={"Delay": 0.05, "MaxAttempts": 600})
+        self.source.update(**stream())
+        self.trigger()
+        self.put(1)
+        self.await_change(1)
+
+    def test_trimmed_records_are_reported_and_not_skipped(self):
+        self.use_bucket("small", "history_mib=1")
+        process = self.trigger()
+        process.terminate()
+        process.wait(SECONDS)
+        for number in range(5):
+            self.source.put_item(Item={"id": "a", "n": number, "text": "x" * 300_000})
+        wait_until(lambda: b"history_short" in self.cluster.nodes[0].ask("GET", "/v1/overview").body,
+                   SECONDS, "the loss is reported", 0.2)
+        self.assertEqual(self.trigger(says="TrimmedDataAccessException").wait(SECONDS), 1)
+        self.assertEqual(self.seen(), [])
+        self.ouro("del", "triggers", "small/orders/test")
+        self.trigger("--from", "oldest")
+        self.await_change(4)
+
 
 class Failover(TriggerTest):
     size = 3
 
     def test_order_holds_across_a_doubling_and_the_death_of_the_named_node(self):
         keys = "abcdefgh"
-        self.ouro("bucket", "set", "growing", "conflict=strong", "type=dynamodb", "shards=1")
-        resource = connect(self.cluster.nodes[1].port, path="/v1/dynamodb/growing")
-        self.addCleanup(resource.meta.client.close)
-        self.source = create_table(resource, "orders", {"id": "S"}, **stream())
+        self.use_bucket("growing")
         released = threading.Event()
         self.addCleanup(released.set)
         self.handler.respond = lambda records: (200, released.wait())
-        self.trigger("--bucket", "growing", "--batch", "1")
+        self.trigger("--batch", "1")
         self.put(1, keys)
         self.ouro("bucket", "set", "growing", "shards=2")
         wait_until(lambda: len(self.cluster.nodes[1].ask("GET", "/v1/shards/growing").json()["shards"]) == 2,

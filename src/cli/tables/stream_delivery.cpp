@@ -174,7 +174,9 @@ class StreamDelivery {
 sdk::Outcome<std::string> latest_stream_of(const Trigger& trigger) {
   const TableClient::Response table = trigger.route.tables.describe(trigger.table);
   if (!table) return table.error();
-  if (table->contains("LatestStreamArn")) return table->at("LatestStreamArn").get<std::string>();
+  // A disabled stream keeps its ARN. A checkpoint at its end would keep the trigger from the next.
+  if (table->contains(trigger.from_oldest ? "LatestStreamArn" : "StreamSpecification"))
+    return table->at("LatestStreamArn").get<std::string>();
   return table_failure(
       "ResourceNotFoundException",
       fmt::format(R"(table "{}" has no stream; enable one with UpdateTable)", trigger.table));

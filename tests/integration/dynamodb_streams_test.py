@@ -144,7 +144,7 @@ class Streams(DynamoDBTest):
         put(2)
         table.update(**stream())
         put(3)
-        self.ouro("backup", "create", destination, "--bucket", "ending")
+        self.ouro("backup", "create", destination)
         self.ouro("backup", "restore", destination, "--table", "orders", "--yes")
         put(4)
         table.delete()
@@ -163,13 +163,14 @@ class Streams(DynamoDBTest):
             error = self.assert_error(INVALID, self.client.update_continuous_backups, **recovery(table, True))
             self.assertRegex(error["Error"]["Message"], f"{remedy}.*untaint")
             self.ouro("bucket", "set", "strict", "history=24h")
-        latest = int(time.time()) + 1
+        latest = time.time()
         followed = {"name": "strict", "generation": node.ask("GET", "/v1/backup/buckets/strict").json()["generation"],
-                    "earliest_us": 1, "latest_us": latest * 10**6}
+                    "earliest_us": 1, "latest_us": int(latest * 10**6)}
         report = json.dumps({"destination": "/backups", "buckets": [followed]})
         self.assertLess(node.ask("PUT", "/v1/backup/last/follower", report).status, 300)
         described = self.client.update_continuous_backups(**recovery(table, True))["ContinuousBackupsDescription"]
-        self.assertEqual(described["PointInTimeRecoveryDescription"]["LatestRestorableDateTime"].timestamp(), latest)
+        restorable = described["PointInTimeRecoveryDescription"]["LatestRestorableDateTime"]
+        self.assertAlmostEqual(restorable.timestamp(), latest, places=4)
         self.assertEqual(self.unmet(table), [])
         node.ask("DELETE", "/v1/backup/last/follower")
         wait_until(lambda: self.unmet(table), 10, "the setting is reported as unmet")

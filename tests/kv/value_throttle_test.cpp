@@ -1,10 +1,15 @@
 #include "kv/flow/value_throttle.hpp"
 
+#include "kv/storage/tables.hpp"
 #include "runtime/coroutine.hpp"
+#include "tests/kv/transfer_fixture.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/virtual_time.hpp"
 
 #include <chrono>
+#include <string>
+#include <utility>
+#include <vector>
 
 namespace ouro::kv::value_throttle_test {
 namespace {
@@ -51,6 +56,45 @@ TEST_CASE("a large write waits for a flush backlog, at most until its deadline")
   }
   SECTION("it stays") { CHECK(node.admitted_after(1100) == 1); }
   node.admitted_after(2000);
+}
+
+TEST_CASE("a large write waits again if the engine fills up right after its admission") {
+  Transfer t;
+  TransferHost& node = t.a();
+  const std::string value(2 * ValueThrottle::small_value, 'v');
+  unsigned looks = 0;
+  const auto pressure = [&] {
+    engine::Pressure seen = node.db().pressure();
+    if (++looks != 2) return seen;  // the second is the last before the commit
+    for (unsigned row = 0; node.db().pressure().permille < 1000; ++row) {
+      engine::Batch batch;
+      batch.put(hints_table, std::to_string(row), value);
+      REQUIRE(node.db().commit_sync(std::move(batch), engine::Durability::os));
+    }
+    return seen;
+  };
+  const ValueThrottle throttle({.committing = mebibyte, .reading = mebibyte}, pressure);
+  Loop& loop = node.world().loop(0);
+  const Homes::Home home{.loop = &loop, .store = &node.home(), .throttle = &throttle};
+  Homes homes({home}, HomeMap(), 0);
+  Nursery nursery(loop.executor(), loop.clock());
+  std::vector<bool> outcomes;
+  SECTION("on its coordinator") {
+    homes.start_writes({node.write_of(1, value)}, nursery.ticket(),
+                       [&](const std::vector<WriteProgress>& reports) {
+                         if (reports.at(0).status)
+                           outcomes.push_back(reports.at(0).status->has_value());
+                       });
+  }
+  SECTION("on another replica") {
+    const AddressedFrame frame{arc1, key_of(1), t.b().put(1, value).frame};
+    outcomes.push_back(
+        node.run(homes.apply_all({frame}, engine::Durability::disk)).at(0).status.has_value());
+  }
+  t.scheduler.run_for(std::chrono::seconds(1));
+  CHECK(outcomes == std::vector<bool>{true});
+  CHECK(looks > 2);
+  CHECK(node.values(1).size() == 1);
 }
 
 TEST_CASE("writers of batches share the paced rate evenly") {

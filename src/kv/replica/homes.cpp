@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <numeric>
 #include <span>
 
 namespace ouro::kv {
@@ -40,6 +41,73 @@ template <class T>
 Task<T> throttled(const Homes::Home& home, WriteDemand demand, Task<T> write) {
   if (!is_throttled(home, demand)) return write;
   return write_when_admitted(home, demand, std::move(write));
+}
+
+/// The engine can reach its limit between a write's admission and its commit. The write then passes
+/// the throttle again.
+constexpr unsigned admissions_max = 4;
+
+bool should_readmit(const Homes::Home& home, const WriteDemand& demand, const Status& status) {
+  constexpr unsigned near_limit = 750;  // a flush may have ended since the rejection
+  return !status && status.error().code == ErrorCode::busy && is_throttled(home, demand) &&
+         backlog_of(home.store->state().parts.db.pressure()) >= near_limit &&
+         home.loop->clock().now() < demand.deadline;
+}
+
+std::vector<std::size_t> positions_below(std::size_t count) {
+  std::vector<std::size_t> positions(count);
+  std::iota(positions.begin(), positions.end(), std::size_t{0});
+  return positions;
+}
+
+template <class Write>
+std::vector<Write> copies_at(const std::vector<Write>& writes,
+                             const std::vector<std::size_t>& positions) {
+  std::vector<Write> copies;
+  copies.reserve(positions.size());
+  for (const std::size_t position : positions) copies.push_back(writes[position]);
+  return copies;
+}
+
+Task<void> coordinate_throttled(Homes::Home home, WriteDemand demand,
+                                std::vector<LocalWrite> writes, ProgressHandler progress) {
+  std::vector<std::size_t> open = positions_below(writes.size());
+  for (unsigned admission = 1; !open.empty(); ++admission) {
+    const std::vector<std::size_t> tried = std::exchange(open, {});
+    ProgressHandler sort_out = [&](std::vector<WriteProgress> reports) {
+      std::vector<WriteProgress> passed;
+      for (WriteProgress& report : reports) {
+        report.index = tried[report.index];
+        // Writes of one key must stay in order.
+        if (admission < admissions_max && report.status && !report.announced &&
+            should_readmit(home, demand, *report.status) &&
+            std::ranges::count(writes, writes[report.index].data_key, &LocalWrite::data_key) == 1)
+          open.push_back(report.index);
+        else
+          passed.push_back(std::move(report));
+      }
+      if (!passed.empty()) progress(std::move(passed));
+    };
+    auto task = home.store->writer().coordinate_all(copies_at(writes, tried), std::move(sort_out));
+    auto writing = write_when_admitted(home, demand, std::move(task));
+    co_await std::move(writing);
+  }
+}
+
+Task<std::vector<FrameResult>> apply_throttled(Homes::Home home, WriteDemand demand,
+                                               std::vector<AddressedFrame> frames,
+                                               engine::Durability durability) {
+  std::vector<FrameResult> results(frames.size());
+  std::vector<std::size_t> open = positions_below(frames.size());
+  for (unsigned admission = 1; admission <= admissions_max && !open.empty(); ++admission) {
+    auto task = home.store->writer().apply_all(copies_at(frames, open), durability);
+    auto applying = write_when_admitted(home, demand, std::move(task));
+    std::vector<FrameResult> ended = co_await std::move(applying);
+    for (std::size_t i = 0; i < open.size(); ++i) results[open[i]] = std::move(ended[i]);
+    std::erase_if(
+        open, [&](std::size_t at) { return !should_readmit(home, demand, results[at].status); });
+  }
+  co_return results;
 }
 
 Task<void> report_frames(Task<std::vector<FrameResult>> applying, FramesHandler done) {
@@ -80,8 +148,10 @@ void Homes::start_writes(std::vector<LocalWrite> writes, const Nursery::Ticket& 
     post_to(caller,
             [shared, heard = std::move(reports)]() mutable { (*shared)(std::move(heard)); });
   };
-  auto task = writer.coordinate_all(std::move(writes), std::move(relay));
-  work.spawn(at_home(arc, throttled(home(arc), demand, std::move(task))));
+  auto task = is_throttled(home(arc), demand)
+                  ? coordinate_throttled(home(arc), demand, std::move(writes), std::move(relay))
+                  : writer.coordinate_all(std::move(writes), std::move(relay));
+  work.spawn(at_home(arc, std::move(task)));
 }
 
 void Homes::start_frames(std::vector<AddressedFrame> frames, engine::Durability durability,
@@ -101,8 +171,9 @@ Task<std::vector<FrameResult>> Homes::apply_all(std::vector<AddressedFrame> fram
                                                 engine::Durability durability) {
   const ArcId arc = frames.front().arc;
   const WriteDemand demand = demand_of(std::span<const AddressedFrame>(frames));
-  auto task = home(arc).store->writer().apply_all(std::move(frames), durability);
-  return at_home(arc, throttled(home(arc), demand, std::move(task)));
+  if (is_throttled(home(arc), demand))
+    return at_home(arc, apply_throttled(home(arc), demand, std::move(frames), durability));
+  return at_home(arc, home(arc).store->writer().apply_all(std::move(frames), durability));
 }
 
 Task<Status> Homes::sync(std::vector<ArcId> arcs) {

@@ -4,6 +4,7 @@
 #include "strong/service.hpp"
 #include "tests/shards/shard_cluster.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <map>
 #include <memory>
@@ -75,8 +76,9 @@ struct HistoryCluster : ShardCluster {
   }
 };
 
-TEST_CASE("each old value is the previous new one, across kills and two doublings", "[history]") {
-  HistoryCluster cluster(1);
+void check_old_values(std::uint64_t seed) {
+  CAPTURE(seed);
+  HistoryCluster cluster(seed);
   const Stamp from = cluster.first_shard().oldest;
   for (const unsigned shards : {2U, 4U}) {
     cluster.put("large", std::string(std::size_t{50'000} * shards, 'x'));
@@ -100,6 +102,10 @@ TEST_CASE("each old value is the previous new one, across kills and two doubling
     mirror[change.key] = change.value.value().bytes.view();
   }
   for (const auto& [key, value] : mirror) CHECK(cluster.get(key).value() == value);
+}
+
+TEST_CASE("each old value is the previous new one, across kills and two doublings", "[history]") {
+  for (const std::uint64_t seed : Seeds(3, 1)) check_old_values(seed);
 }
 
 TEST_CASE("a trimmed log is complete from its oldest time on, also for the next leader",

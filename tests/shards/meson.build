@@ -11,6 +11,7 @@ suites += {'shards': [
     'shard_cluster.cpp',
     'lifecycle_test.cpp',
     'faults_test.cpp',
+    'first_copy_test.cpp',
     'doubling_test.cpp',
     'moves_test.cpp',
     'operations_test.cpp',

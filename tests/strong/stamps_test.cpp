@@ -1,5 +1,6 @@
 // Commit stamps: the parts up to a resolved stamp are a consistent state, whatever the clocks do.
 #include "tests/strong/history_bucket.hpp"
+#include "tests/support/seeds.hpp"
 
 #include <algorithm>
 #include <map>
@@ -163,7 +164,7 @@ class BankFollower {
 
 TEST_CASE("a bank is whole at every resolved stamp, under skew, elections and a doubling",
           "[history]") {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+  for (const std::uint64_t seed : Seeds(20)) {
     CAPTURE(seed);
     SeededRandom random(seed);
     HistoryBucket bucket(2);

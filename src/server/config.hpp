@@ -95,7 +95,7 @@ struct Config {
   std::size_t scrub_mib_per_second = 8;  ///< 0: what is on disk is not read over for damage.
   std::size_t scrub_period_hours = 168;
   std::size_t transfer_mib_per_second = 32;  ///< 0: as fast as it goes.
-  std::size_t region_mib_per_second = 0;      ///< 0: no limit.
+  std::size_t region_mib_per_second = 0;     ///< 0: no limit.
   std::size_t dot_log_mib = 256;
   std::string background_priority = "balanced";
   std::size_t drain_seconds = 5;

@@ -12,6 +12,7 @@ import unittest
 
 import cluster
 from cluster import ClusterTest, run_ouro, wait_until
+from shifted_clock import shifted_clock
 
 DATA_VERBS = ["read", "write", "delete", "list", "watch"]
 OPEN = {"/livez", "/readyz", "/startupz", "/ui", "/ui/"}
@@ -337,6 +338,33 @@ class OneNode(Users, unittest.TestCase):
         self.assertIn(b"event: end", stream.read())
         self.expect(401, anonymous.get("k"))
         self.expect(200, self.admin.get("k"))
+
+    def test_past_values_need_the_verb_history_on_the_whole_prefix(self):
+        self.configure("required")
+        self.process.environment = shifted_clock(self.root / "ahead", 11 * 60)
+        self.process.start()
+        properties = {"conflict": "strong", "shards": 1, "history": 3600, "old_values": True}
+        self.expect(201, send(self.admin, "PUT", "/v1/buckets/s", properties))
+        reader = self.as_user(self.add_user("auditor", [
+            {"bucket": "s", "verbs": ["watch", "read"]}, {"bucket": "s", "prefix": "a/", "verbs": ["history"]},
+        ])["token"])
+        blind = self.as_user(self.add_user("blind", [{"bucket": "s", "verbs": ["watch", "history"]}])["token"])
+
+        def poll(status, prefix, query, user=reader):
+            target = f"/v1/watch/s?feed=longpoll&timeout=200&prefix={prefix}&{query}"
+            return self.expect(status, user.ask("GET", target)).json()
+
+        since = {prefix: "since=" + poll(200, prefix, "since=now")["cursor"] for prefix in ("a", "a/")}
+        self.expect(201, self.admin.put("a/k", "past", bucket="s"))
+        [event] = poll(200, "a", since["a"] + "&values=1")["events"]
+        for query in ("old=1", "since=" + event["time"]):
+            poll(200, "a/", query)
+            self.assertIn("history", poll(403, "a", query)["detail"])
+        self.assertIn("read", poll(403, "a/", "old=1", blind)["detail"])
+        (self.root / "ahead").touch()
+        self.assertIn("history", poll(410, "a", since["a"] + "&values=1")["detail"])
+        self.assertEqual(len(poll(200, "a", since["a"])["events"]), 1)
+        self.assertEqual(poll(200, "a/", since["a/"] + "&values=1")["events"], [event])
 
     def test_the_audit_log_has_each_range_of_a_transaction(self):
         self.configure("required", 'audit_buckets = ["ledger"]\n')

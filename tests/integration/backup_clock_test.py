@@ -1,31 +1,16 @@
 """`ouro backup` while the clock of a single node jumps."""
 import os
-import subprocess
 from unittest import mock
 
 import cluster
 from backup_fixture import BackupTest
-
-CLOCK_SOURCE = r"""
-#include <stdlib.h>
-#include <sys/syscall.h>
-#include <time.h>
-#include <unistd.h>
-int clock_gettime(clockid_t clock, struct timespec* time) {
-  int result = syscall(SYS_clock_gettime, clock, time);
-  if (clock == CLOCK_REALTIME && access(AHEAD_FILE, F_OK) == 0) time->tv_sec += 400 * 86400;
-  return result;
-}
-"""
+from shifted_clock import shifted_clock
 
 
 class ClockTest(BackupTest):
     def test_keys_are_neither_read_nor_restored_until_the_time_returns(self):
-        library, ahead, destination = self.root / "clock.so", self.root / "ahead", self.root / "backups"
-        subprocess.run(["cc", "-shared", "-fPIC", f'-DAHEAD_FILE="{ahead}"', "-xc", "-", "-o", library],
-                       input=CLOCK_SOURCE.encode(), check=True)
-        with mock.patch.dict(os.environ, LD_PRELOAD=str(library),
-                             ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"):
+        ahead, destination = self.root / "ahead", self.root / "backups"
+        with mock.patch.dict(os.environ, shifted_clock(ahead, 400 * 86400)):
             node, flags = self.single_node("n1")
         node.put("session", "v", bucket="b", Ouro_TTL="86400")
         self.backup("create", destination, *flags)

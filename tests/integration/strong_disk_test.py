@@ -146,6 +146,25 @@ class StrongDiskTest(unittest.TestCase):
         change_long_keys("delete")  # more than a follower may take from the reserve
         self.assertEqual(node.ask("DELETE", "/v1/buckets/s").status, 204)
 
+    def test_deletes_free_a_full_disk_although_old_values_are_kept(self):
+        server, disk = self.start_on_small_disk("--memtable-mib", "16")
+        node, keys = server.node, [f"k{number}" for number in range(60)]
+        self.assertEqual(node.ask("PUT", "/v1/buckets/s", '{"conflict":"strong","shards":1}').status, 201)
+        for key in keys:
+            wait_until(lambda: node.put(key, os.urandom(250_000), bucket="s").status < 300, 60, "a write")
+        self.assertEqual(node.ask("PATCH", "/v1/buckets/s", '{"history":3600,"old_values":true}').status, 200)
+        watch = "/v1/watch/s?feed=longpoll&timeout=200&old=1&since="
+        cursor = node.ask("GET", watch + "now").json()["cursor"]
+        while True:  # until the node has freed what it can without deletes
+            self.fill_disk(server, disk, RESERVE * 3 // 4)
+            if is_idle(disk) and not server.is_ready():
+                break
+        deleted = node.ask("POST", "/v1/txn/s", json.dumps({"then": [{"op": "delete", "key": key} for key in keys]}))
+        self.assertEqual(deleted.status, 200, deleted)
+        wait_until(lambda: node.put("more", b"v", bucket="s").status < 300, 60, "writes resume")
+        self.assertTrue(node.ask("GET", "/v1/history/s").json()["short"])
+        self.assertEqual([node.ask("GET", watch + since).status for since in (cursor, "now")], [410, 200])
+
     def test_a_full_replica_with_a_small_memtable_is_discarded_and_fetched_again(self):
         self.discard_full_replica(left=7 << 18)  # a flush often needs more
 

@@ -154,6 +154,18 @@ TEST_CASE("a full disk takes history in steps", "[history]") {
   CHECK(bucket.stored_bytes() == 0);
 }
 
+TEST_CASE("a delete on a full disk does not write its value again", "[history]") {
+  HistoryBucket bucket;
+  bucket.put("k", std::string(100'000, 'x'));
+  const FeedPosition before = bucket.position();
+  const std::uint64_t bytes = bucket.stored_bytes();
+  bucket.faults(0).writable = Error{ErrorCode::no_space, "the disk is full"};
+  CHECK(state_of(bucket.start(txn_of({remove_op("k")}))) == "ok");
+  CHECK(bucket.stored_bytes() < bytes + 1000);
+  CHECK(bucket.status().is_short);
+  CHECK(state_of(bucket.poll(before)) == "cursor_too_old");
+}
+
 TEST_CASE("a time leads to the position before it, unless changes after it are gone", "[history]") {
   HistoryBucket bucket;
   std::vector<FeedPosition> positions{bucket.position()};

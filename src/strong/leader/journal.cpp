@@ -166,9 +166,15 @@ Ticket Journal::write(Part part, const OldRows& old, RowChanges changes) {
                           limits().receipt_ms};
   changes.reserve(changes.size() + (watched ? 2 : 1) * part.writes.size() + part.rows.size() + 2);
   append_part(part, terms, state_, alarms_, changes);
-  if (part.stamp != 0)
-    change_log_.append(std::move(part), old, {watched, wall_.latest - 1000 * terms.ttl_start},
-                       changes);
+  if (part.stamp == 0) return log(std::move(changes));
+  const EventTerms event_terms{watched, wall_.latest - 1000 * terms.ttl_start};
+  if (old.bytes > 0 && is_disk_full()) {
+    // Copies of deleted values would use up the reserve, and then nothing could free space.
+    if (state_.log.policy.old_values) state_.log.history_lost = state_.time;
+    change_log_.append(std::move(part), OldRows(), event_terms, changes);
+  } else {
+    change_log_.append(std::move(part), old, event_terms, changes);
+  }
   return log(std::move(changes));
 }
 

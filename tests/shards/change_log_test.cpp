@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -49,14 +50,14 @@ struct HistoryCluster : ShardCluster {
     sim.scheduler().run_for(2s);
   }
 
-  ShardHistory first_shard() {
+  ShardHistory history(std::uint32_t shard) {
     const NodeId at = any();
     sim::SimWorld& world = sim.machine(at).world();
     const Target target{"s", world.loop(0).clock().now() + 10s};
     const auto all =
         sim::run(sim.scheduler(), world.life(), sim.node(at).strong(0).history(target), 20s);
     REQUIRE((all && *all));
-    return all.value()->at(0);
+    return all.value()->at(shard);
   }
 
   Outcome<std::vector<Change>> changes_from(Stamp from) {
@@ -67,8 +68,43 @@ struct HistoryCluster : ShardCluster {
         .value();
   }
 
-  void restart_leader() {
-    const NodeId victim = leader();
+  void grow(unsigned shard_count) {
+    configure(shard_count, 0);
+    for (int second = 0; second < 90 && growth_status(shards(), shard_count); ++second)
+      sim.scheduler().run_for(1s);
+    REQUIRE(shards().size() == shard_count);
+  }
+
+  void await_lead(unsigned shard, bool leads) {
+    constexpr Stamp minute = 60'000'000;
+    for (int second = 0; (history(shard).clock_lead > minute) != leads; ++second) {
+      REQUIRE(second < 600);
+      sim.scheduler().run_for(1s);
+    }
+  }
+
+  /// Leaves two shards that split while their clocks were ahead. Only `shard` has reset its clock.
+  void split_and_reset(unsigned shard) {
+    for (const NodeId node : sim.serving()) sim.machine(node).wall().jump(1h);
+    sim.scheduler().run_for(3min);
+    grow(2);
+    sim.scheduler().run_for(30s);
+    REQUIRE(leader(0) != leader(1));
+    for (const NodeId node : sim.serving()) sim.machine(node).wall().jump(-1h);
+    await_lead(shard, true);
+    sim.scheduler().run_for(90s);
+    restart_leader(1 - shard);  // the next one waits anew
+    await_lead(shard, false);
+    REQUIRE(history(1 - shard).clock_lead != 0);
+  }
+
+  std::string_view failure_from(Stamp from) {
+    const Outcome<std::vector<Change>> changes = changes_from(from);
+    return changes ? "none" : name(changes.error().code);
+  }
+
+  void restart_leader(unsigned shard = 0) {
+    const NodeId victim = leader(shard);
     sim.kill(victim);
     work(2s);
     sim.start(victim);
@@ -79,7 +115,7 @@ struct HistoryCluster : ShardCluster {
 void check_old_values(std::uint64_t seed) {
   CAPTURE(seed);
   HistoryCluster cluster(seed);
-  const Stamp from = cluster.first_shard().oldest;
+  const Stamp from = cluster.history(0).oldest;
   for (const unsigned shards : {2U, 4U}) {
     cluster.put("large", std::string(std::size_t{50'000} * shards, 'x'));
     cluster.work(1s);
@@ -116,13 +152,29 @@ TEST_CASE("a trimmed log is complete from its oldest time on, also for the next 
     cluster.put("large", std::string(100'000, letter));
   cluster.restart_leader();
   cluster.check_counters();
-  const ShardHistory kept = cluster.first_shard();
+  const ShardHistory kept = cluster.history(0);
   CHECK(kept.is_short);
   CHECK(kept.bytes <= std::uint64_t{1} << 20);
   CHECK(cluster.changes_from(kept.oldest - 1).error().code == FailureCode::cursor_too_old);
   const Outcome<std::vector<Change>> changes = cluster.changes_from(kept.oldest);
   REQUIRE(changes.has_value());
   CHECK(changes->size() == kept.last + 1 - kept.first);
+}
+
+TEST_CASE("a time is rejected if a reset of the parent's clock hides a child", "[history]") {
+  HistoryCluster cluster(3);
+  cluster.split_and_reset(0);
+  const Stamp from = cluster.history(0).oldest;
+  CHECK(cluster.failure_from(from) == "cursor_too_old");
+  cluster.grow(4);  // the parent has a marker again, but that of another child
+  CHECK(cluster.failure_from(from) == "cursor_too_old");
+  CHECK(cluster.history(1).clock_lead != 0);
+}
+
+TEST_CASE("a time is rejected if a child would be read before its parent's marker", "[history]") {
+  HistoryCluster cluster(3);
+  cluster.split_and_reset(1);
+  CHECK(cluster.failure_from(cluster.history(1).oldest) == "cursor_too_old");
 }
 
 }  // namespace ouro::strong::change_log_test

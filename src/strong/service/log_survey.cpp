@@ -2,6 +2,7 @@
 
 #include "runtime/coroutine.hpp"
 
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -35,6 +36,42 @@ Task<Outcome<std::map<std::uint32_t, Response>>> ask_current_shards(ShardClient&
   co_return by_shard;
 }
 
+/// Whether markers lie ahead in just those shards that have unborn children. Otherwise a parent or
+/// its child has reset its clock, and they disagree on whether the split came before the time.
+bool agree_on_splits(const ShardPolls& polls) {
+  std::set<std::uint32_t> parents;
+  for (const auto& [shard, found] : polls)
+    if (found.unborn) parents.insert(cluster::parent_shard(shard));
+  for (const auto& [shard, found] : polls)
+    if (!found.unborn && found.past_markers == parents.contains(shard)) return false;
+  return true;
+}
+
+/// Seeks each unborn shard's marker in its parent, by the clock of the shard's position. A parent
+/// that has reset its clock since then starts after that marker, so the shard would be skipped.
+Task<Outcome<void>> find_markers(ShardClient& client, const BucketRoute& route,
+                                 const ShardPolls& polls, Instant deadline) {
+  std::vector<std::uint32_t> children;
+  std::vector<LeaderCall> calls;
+  for (const auto& [shard, found] : polls) {
+    if (!found.unborn) continue;
+    const ShardRequest request = PollCall{.since = found.position.clock};
+    children.push_back(shard);
+    calls.push_back({route.address(cluster::parent_shard(shard)), route.encode(request),
+                     RetryState::Kind::read, deadline});
+  }
+  if (calls.empty()) co_return Outcome<void>();
+  std::vector<ShardResponse> responses = co_await client.call_all(std::move(calls));
+  for (std::size_t at = 0; at < children.size(); ++at) {
+    const Outcome<Events> found = expect_response<Events>(std::move(responses[at]));
+    if (!found) co_return found.error();
+    if (found->groups.empty() || found->groups.front().events.empty() ||
+        found->groups.front().events.front().etag != children[at])
+      co_return events_gone();
+  }
+  co_return Outcome<void>();
+}
+
 }  // namespace
 
 Task<Outcome<ShardPolls>> poll_shards(ShardClient& client, BucketRoute route, std::string prefix,
@@ -49,16 +86,16 @@ Task<Outcome<void>> seek_cursor(ShardClient& client, BucketRoute route, std::str
   const PollCall request{.since = cursor.from};
   const Outcome<ShardPolls> polls = co_await poll_shards(client, route, "", request, deadline);
   if (!polls) co_return polls.error();
+  if (!agree_on_splits(*polls)) co_return events_gone();
+  Outcome<void> marked;
+  client.refresh(route);
+  do {
+    marked = co_await find_markers(client, route, *polls, deadline);
+  } while (!marked && client.refresh(route));
+  if (!marked) co_return marked;
   KeyLayout layout = route.layout.with({});
-  for (const auto& [shard, found] : *polls) {
-    if (!found.unborn) {
-      layout.learn(shard);
-      continue;
-    }
-    // A parent that has reset its clock starts after the marker, so the child would be skipped.
-    const auto parent = polls->find(cluster::parent_shard(shard));
-    if (parent == polls->end() || parent->second.past_markers) co_return events_gone();
-  }
+  for (const auto& [shard, found] : *polls)
+    if (!found.unborn) layout.learn(shard);
   cursor.splits = layout.splits;
   for (const std::uint32_t shard : layout.shards_of(prefix)) {
     const auto found = polls->find(shard);

@@ -70,8 +70,9 @@ void EventServer::seek(CallHandle call, Stamp since) {
   const FeedPosition last = journal.position();
   // The parent answers for the time before the split, but not for what this shard has trimmed.
   if (since <= log.born && log.horizon <= log.born)
-    return term_.calls.respond_read(call, journal.last(),
-                                    Events{.position = {last.recovered_era}, .unborn = true});
+    return term_.calls.respond_read(
+        call, journal.last(),
+        Events{.position = {last.recovered_era, 0, log.born}, .unborn = true});
   if (since <= log.horizon)
     return term_.calls.respond_read(call, journal.last(), time_not_kept(log.horizon));
   auto search = [since, last, first = std::max(log.trimmed.events, log.reset_position)](

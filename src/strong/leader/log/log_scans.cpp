@@ -181,16 +181,21 @@ ShardResponse scan_events(const Rows& rows, const PollCall& poll, FeedPosition a
 }
 
 ShardResponse seek_events(const Rows& rows, Stamp since, std::uint64_t first, FeedPosition last) {
+  std::vector<EventGroup> marker;
   while (first < last.count) {
     const std::uint64_t middle = last.count - (last.count - first) / 2;
     const Outcome<EventRow> row = read_log_row<EventRow>(rows, row_key(RowKind::events, middle));
     if (!row) return row.error();
-    if (row->clock < since)
+    if (row->clock < since) {
       first = middle;
-    else
-      last = {last.recovered_era, middle - 1, row->previous_clock};
+      continue;
+    }
+    last = {last.recovered_era, middle - 1, row->previous_clock};
+    marker.clear();
+    if (std::ranges::any_of(row->events, &KeyEvent::is_marker))
+      marker.push_back({middle, row->events});
   }
-  return Events{.position = last};
+  return Events{.groups = std::move(marker), .position = last};
 }
 
 ShardResponse scan_records(const Rows& rows, const RecordScan& scan, StreamPage page) {

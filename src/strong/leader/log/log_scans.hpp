@@ -20,6 +20,7 @@ ShardResponse scan_events(const Rows& rows, const PollCall& poll, FeedPosition a
                           const LogHead& head);
 
 /// The last position whose clock is below `since`. Requires that of `first` to be.
+/// If a marker comes next, it is the response's only group.
 ShardResponse seek_events(const Rows& rows, Stamp since, std::uint64_t first, FeedPosition last);
 
 struct RecordScan {

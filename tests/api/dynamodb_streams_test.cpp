@@ -4,6 +4,7 @@
 #include "api/dynamodb/tables/table_lifecycle.hpp"
 #include "api/dynamodb/tables/table_protection.hpp"
 #include "api/http/json_parts.hpp"
+#include "api/monitoring/documents/encryption_json.hpp"
 #include "dynamodb/keys.hpp"
 #include "dynamodb/number.hpp"
 #include "tests/support/catch.hpp"
@@ -150,6 +151,16 @@ TEST_CASE("only a new setting of a table needs every member to confirm its encry
     CHECK(offer(vitals).admit({}, table).value().problem.detail.find("n7") != std::string::npos);
     CHECK(!offer(vitals).admit(table.protection, table));
   }
+}
+
+TEST_CASE("a node with a master key counts as encrypted only after a scan without plain data") {
+  EncryptionStatus status;
+  status.active_key = "k";
+  CHECK(!is_fully_encrypted(status));
+  status.keys.push_back({.id = "plain", .bytes = 1});
+  CHECK(!is_fully_encrypted(status));
+  status.keys.back().bytes = 0;
+  CHECK(is_fully_encrypted(status));
 }
 
 }  // namespace ouro::api::ddb::dynamodb_streams_test

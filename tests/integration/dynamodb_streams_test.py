@@ -2,6 +2,7 @@
 """DynamoDB Streams, and the settings for encryption and point-in-time recovery, through boto3."""
 import decimal
 import json
+import secrets
 import tempfile
 import time
 import unittest
@@ -188,6 +189,24 @@ class Streams(DynamoDBTest):
         destinations = self.client.describe_kinesis_streaming_destination(**named)
         self.assertEqual(destinations["KinesisDataStreamDestinations"], [])
         self.assertEqual(self.client.describe_contributor_insights(**named)["ContributorInsightsStatus"], "DISABLED")
+
+
+class Encryption(DynamoDBTest):
+    size = 1
+
+    def test_the_setting_is_accepted_as_soon_as_the_rewrite_has_ended(self):
+        table = self.table()
+        table.put_item(Item={"id": "a"})
+        self.cluster.stop()
+        key = self.cluster.directory.parent / "master.key"
+        key.touch(0o600)
+        key.write_text(secrets.token_hex(32))
+        self.cluster.environment["OURO_ENCRYPTION_KEY_FILE"] = str(key)
+        self.cluster.start()
+        for command in ("bucket set dynamodb aws_settings=enforce", "encryption rewrite"):
+            done = run_ouro(*command.split(), *self.cluster.cli_flags())
+            self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(table.update(SSESpecification={"Enabled": True}).sse_description["Status"], "ENABLED")
 
 
 if __name__ == "__main__":

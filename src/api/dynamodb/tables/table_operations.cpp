@@ -4,6 +4,7 @@
 #include "api/dynamodb/tables/table_json.hpp"
 #include "api/dynamodb/tables/table_protection.hpp"
 #include "api/dynamodb/tables/table_requests.hpp"
+#include "api/http/json_parts.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
 #include "base/hash.hpp"
 #include "cluster/planning/unseen_keys.hpp"
@@ -11,6 +12,7 @@
 #include "cluster/state/rules.hpp"
 #include "runtime/coroutine.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -60,6 +62,18 @@ Task<Expected<SharedTable>> edit_definition(const Context& context, Verbs verbs,
   co_return co_await catalog.change(*std::move(edit), table_request_id(context));
 }
 
+/// `status` is a node's document "encryption".
+bool confirms_encryption(const std::string& status) {
+  const api::Json reported = api::Json::parse(status, nullptr, false);
+  if (!reported.contains("keys")) return false;
+  return std::ranges::any_of(reported.at("keys"), [](const api::Json& key) {
+    const auto has = [&key](const char* name, const api::Json& value) {
+      return key.contains(name) && key.at(name) == value;
+    };
+    return has("id", "plain") && has("active", false) && has("bytes", 0);
+  });
+}
+
 /// Asks the members only if the request turns encryption on.
 Task<Expected<ProtectionOffer>> protection_offer(const Context& context, TableCatalog& catalog) {
   constexpr Duration members_time = std::chrono::seconds(3);
@@ -77,6 +91,12 @@ Task<Expected<ProtectionOffer>> protection_offer(const Context& context, TableCa
   auto asking = with.documents->of_all({"vitals"}, {}, members_time);
   const std::vector<NodeDocument> vitals = co_await std::move(asking);
   offer.gaps = encryption_gaps(*offer.state, vitals);
+  if (offer.gaps.plain.empty()) co_return offer;
+  // Vitals lag by seconds, so a node may have started, or finished a rewrite, since.
+  auto scanning = with.documents->of_all({"encryption"}, {}, members_time);
+  const std::vector<NodeDocument> statuses = co_await std::move(scanning);
+  for (const NodeDocument& status : statuses)
+    if (confirms_encryption(status.text)) std::erase(offer.gaps.plain, status.node);
   co_return offer;
 }
 

@@ -10,7 +10,8 @@ namespace ouro::api {
 
 bool is_fully_encrypted(const EncryptionStatus& status) {
   const auto is_plain = [](const KeyUsage& key) { return key.id == "plain" && key.bytes > 0; };
-  return !status.active_key.empty() && std::ranges::none_of(status.keys, is_plain);
+  const bool scanned = !status.keys.empty();
+  return scanned && !status.active_key.empty() && std::ranges::none_of(status.keys, is_plain);
 }
 
 std::string encryption_json(const EncryptionStatus& status) {

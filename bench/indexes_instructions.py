@@ -10,7 +10,7 @@ import sys
 import time
 from collections.abc import Iterator, Sequence
 
-from indexes_orders import call, harness, order, wait
+from indexes_orders import STEP_SECONDS_MAX, call, harness, order, wait
 
 KEYS = 630
 CUSTOMERS = 50
@@ -72,6 +72,8 @@ class CountedCluster:
     def put(self, bucket: str, requests: int, connections: int) -> bool:
         """Overwrites keys with later orders, so each PUT moves an index row. False if one was rejected."""
         wires, succeeded = [self.nodes[i % len(self.nodes)].connect() for i in range(connections)], True
+        for wire in wires:
+            wire.timeout = STEP_SECONDS_MAX  # valgrind is slow, and so are the nodes' clocks
         for _ in range(requests // connections):
             for wire in wires:
                 self.writes += 1

@@ -11,6 +11,15 @@
 namespace ouro::backup {
 namespace {
 
+/// Reading ahead hides the latency of small objects. Large ones would only take more memory.
+constexpr std::size_t log_read_ahead_bytes = std::size_t{8} << 20;
+
+std::size_t changes_size(const LogObject& object) {
+  std::size_t size = 0;
+  for (const auto& [name, log] : object.buckets) size += log.changes.size();
+  return size;
+}
+
 /// The lowest Summary::log_sequence of the cluster's backups; 0 if none has one.
 std::uint64_t oldest_log_position(std::span<const Summary> backups, std::uint64_t founding) {
   std::uint64_t oldest = 0;
@@ -81,9 +90,10 @@ Status read_log(Repository& repository, const LogSpan& span,
                 const std::function<Result<bool>(std::uint64_t, const Result<LogObject>&)>& visit) {
   std::uint64_t successor = 0;  // of the last object that was read
   Sha256Digest hash{};          // of that object
+  std::size_t width = 1;        // of the next group, judged by the sizes in the last
   for (std::span<const std::uint64_t> rest = span.sequences; !rest.empty();) {
-    std::vector<std::optional<Result<LogObject>>> ahead(
-        std::min<std::size_t>(rest.size(), span.workers));
+    std::vector<std::optional<Result<LogObject>>> ahead(std::min(rest.size(), width));
+    width = std::min<std::size_t>(width + 1, span.workers);
     Status read =
         run_parallel(ahead.size(), span.workers, [&](std::size_t i, const auto&) -> Status {
           if (repository.environment().interrupted()) return interruption();
@@ -98,6 +108,8 @@ Status read_log(Repository& repository, const LogSpan& span,
                                 object->predecessor != Sha256Digest();
         successor = rest[i] + 1;
         hash = object->hash;
+        width =
+            std::clamp<std::size_t>(log_read_ahead_bytes / (changes_size(*object) + 1), 1, width);
         if (is_foreign)
           object = Error{ErrorCode::corruption, log_object_name(span.founding, rest[i]) +
                                                     " does not continue the object before it"};

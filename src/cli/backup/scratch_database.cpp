@@ -40,6 +40,7 @@ class ScratchDatabase final : public backup::Scratch {
   Status open(std::uint64_t identity) {
     engine::Options options{directory_, identity, {{"scratch"}}};
     options.memory_bytes = scratch_memory_bytes;
+    options.memtables_max = 1;  // the only writer can wait for a flush
     auto db = engine::Db::open(std::move(options), files_, {commit_, flush_, compaction_});
     if (!db) return scratch_error(db.error().message);
     db_ = *std::move(db);

@@ -249,7 +249,7 @@ kv_units = {
     'feed/arc_survey.cpp',
     'feed/bucket_follower.cpp',
     'feed/change_log.cpp',
-    'feed/client_feed.cpp', 'feed/client_feed_round.cpp',
+    'feed/client_feed.cpp',
     'feed/cursor_arcs.cpp',
     'feed/cursor_issuer.cpp',
     'feed/feed_cursor.cpp',

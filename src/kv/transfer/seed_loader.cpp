@@ -1,11 +1,13 @@
 #include "kv/transfer/seed_loader.hpp"
 
+#include "engine/wal/wal_batch.hpp"
 #include "kv/model/archived_request.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/names.hpp"
 #include "kv/storage/tables.hpp"
 
 #include <algorithm>
+#include <cstdint>
 
 namespace ouro::kv {
 namespace {
@@ -13,6 +15,29 @@ namespace {
 constexpr std::size_t waiting_row_bytes_max = std::size_t{4} << 20;
 /// Clients' writes queue behind each batch.
 constexpr std::size_t row_batch_bytes = std::size_t{48} << 10;
+
+/// Objects arrive in token order, in which their rows would miss the CPU's cache at each step
+/// through the memtable's skip list.
+Status sort_puts(std::vector<engine::Batch>& batches) {
+  engine::LogFrame frame;
+  std::string encoded;
+  for (const engine::Batch& batch : std::exchange(batches, {})) {
+    frame.count += static_cast<std::uint32_t>(batch.count());
+    batch.encode(encoded, {});
+  }
+  frame.payload = encoded;
+  std::vector<engine::LoggedChange> rows(frame.count);
+  engine::ChangeReader reader(frame, names_table + 1);
+  for (engine::LoggedChange& row : rows)
+    if (!reader.next(row) || row.kind != engine::EntryKind::put)
+      return Error{ErrorCode::invalid_argument, "an object of the seed has an invalid index row"};
+  std::ranges::sort(rows, {}, &engine::LoggedChange::key);
+  for (const engine::LoggedChange& row : rows) {
+    if (batches.empty() || batches.back().size() >= row_batch_bytes) batches.emplace_back();
+    batches.back().put(row.table, row.key, row.value);
+  }
+  return {};
+}
 
 }  // namespace
 
@@ -30,6 +55,7 @@ Result<LoadedPart> SeedLoader::take(const Chunk& chunk, std::size_t first) {
     offset += entry.size;
   }
   if (!is_due() && !chunk.end.empty()) return part;
+  if (Status sorted = sort_puts(rows_); !sorted) return sorted.error();
   if (Status installed = load_.install(); !installed) return installed.error();
   part.rows = std::exchange(rows_, {});
   places_.clear();

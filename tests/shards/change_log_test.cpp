@@ -174,7 +174,11 @@ TEST_CASE("a time is rejected if a reset of the parent's clock hides a child", "
 TEST_CASE("a time is rejected if a child would be read before its parent's marker", "[history]") {
   HistoryCluster cluster(3);
   cluster.split_and_reset(1);
-  CHECK(cluster.failure_from(cluster.history(1).oldest) == "cursor_too_old");
+  const Stamp from = cluster.history(1).oldest;
+  CHECK(cluster.failure_from(from) == "cursor_too_old");
+  cluster.grow(4);  // the parent has an unborn child too
+  CHECK(cluster.failure_from(from) == "cursor_too_old");
+  CHECK(cluster.history(0).clock_lead != 0);
 }
 
 }  // namespace ouro::strong::change_log_test

@@ -23,7 +23,8 @@ engine::Range rows_of_table(const LoggedTable& table) {
 void TableServer::start(TablesRow stored, bool recovered) {
   tables_ = std::move(stored);
   // A child gets its parent's tables, and continues their streams from the marker.
-  RowChanges changes = switch_streams(term_.journal.change_log().state().born);
+  const LogState& log = term_.journal.change_log().state();
+  RowChanges changes = switch_streams(log.reset_position == 0 ? log.born : 0);
   if (!changes.empty()) term_.journal.write(std::move(changes));
   if (!recovered || !supports(term_.host.feature_level(), Feature::table_streams)) return;
   // Positions may be issued again, so the streams must end before the first write.

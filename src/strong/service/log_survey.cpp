@@ -49,13 +49,16 @@ bool agree_on_splits(const ShardPolls& polls) {
 
 /// Seeks each unborn shard's marker in its parent, by the clock of the shard's position. A parent
 /// that has reset its clock since then starts after that marker, so the shard would be skipped.
+/// A shard that has reset its own clock gives its marker's stamp as `resolved`. That marker must
+/// not lie ahead, or the parent's events of a key would follow the child's.
 Task<Outcome<void>> find_markers(ShardClient& client, const BucketRoute& route,
                                  const ShardPolls& polls, Instant deadline) {
   std::vector<std::uint32_t> children;
   std::vector<LeaderCall> calls;
   for (const auto& [shard, found] : polls) {
-    if (!found.unborn) continue;
-    const ShardRequest request = PollCall{.since = found.position.clock};
+    if (!found.unborn && found.resolved == 0) continue;
+    const ShardRequest request =
+        PollCall{.since = found.unborn ? found.position.clock : found.resolved};
     children.push_back(shard);
     calls.push_back({route.address(cluster::parent_shard(shard)), route.encode(request),
                      RetryState::Kind::read, deadline});
@@ -65,9 +68,9 @@ Task<Outcome<void>> find_markers(ShardClient& client, const BucketRoute& route,
   for (std::size_t at = 0; at < children.size(); ++at) {
     const Outcome<Events> found = expect_response<Events>(std::move(responses[at]));
     if (!found) co_return found.error();
-    if (found->groups.empty() || found->groups.front().events.empty() ||
-        found->groups.front().events.front().etag != children[at])
-      co_return events_gone();
+    const bool lies_ahead = !found->groups.empty() && !found->groups.front().events.empty() &&
+                            found->groups.front().events.front().etag == children[at];
+    if (lies_ahead != polls.at(children[at]).unborn) co_return events_gone();
   }
   co_return Outcome<void>();
 }

@@ -69,7 +69,7 @@ void EventServer::seek(CallHandle call, Stamp since) {
   const LogState& log = journal.change_log().state();
   const FeedPosition last = journal.position();
   // The parent answers for the time before the split, but not for what this shard has trimmed.
-  if (since <= log.born && log.horizon <= log.born)
+  if (since <= log.born && log.horizon <= log.born && log.reset_position == 0)
     return term_.calls.respond_read(
         call, journal.last(),
         Events{.position = {last.recovered_era, 0, log.born}, .unborn = true});
@@ -77,9 +77,14 @@ void EventServer::seek(CallHandle call, Stamp since) {
     return term_.calls.respond_read(call, journal.last(), time_not_kept(log.horizon));
   auto search = [since, last, first = std::max(log.trimmed.events, log.reset_position)](
                     const Rows& rows) { return seek_events(rows, since, first, last); };
-  journal.after_apply([this, call, search, past_markers = since > log.last_marker] {
-    term_.effects.offload(search, [this, call, past_markers](ShardResponse found) {
-      if (auto* const events = std::get_if<Events>(&found)) events->past_markers = past_markers;
+  // After a reset, only the parent knows whether the marker of this shard still lies ahead.
+  const Stamp born = since <= log.born ? log.born : 0;
+  journal.after_apply([this, call, search, born, past_markers = since > log.last_marker] {
+    term_.effects.offload(search, [this, call, born, past_markers](ShardResponse found) {
+      if (auto* const events = std::get_if<Events>(&found)) {
+        events->past_markers = past_markers;
+        events->resolved = born;
+      }
       term_.calls.respond_read(call, 0, std::move(found));
     });
   });

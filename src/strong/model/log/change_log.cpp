@@ -86,7 +86,7 @@ bool ChangeLog::needs_reset(const WallReading& wall, Instant now) {
 void ChangeLog::reset(const WallReading& wall, RowChanges& changes) {
   LogState& log = state_.log;
   was_reset_ = true;
-  log.clock = log.born = log.last_marker = 0;
+  log.clock = log.last_marker = 0;
   // The empty row separates the positions before the reset from those after it.
   append_row({.stamp = tick(wall)}, changes);
   log.reset_position = state_.position;

@@ -9,8 +9,9 @@
 namespace ouro::engine {
 namespace {
 
-/// Deletes leave this fraction of the reserve to the metadata database and to flushes.
-constexpr std::uint64_t reserve_floor_divisor = 4;
+/// Deletes leave this fraction of a memtable to the metadata database and to flushes. That is a
+/// quarter of the smallest reserve. If it grew with the files, a merge could shut deletes out.
+constexpr std::uint64_t reserve_floor_divisor = 2;
 /// What even the records of a discard leave free, for the manifest.
 constexpr std::uint64_t manifest_room = 64 << 10;
 /// The log is extended by at most this fraction of a memtable at a time.
@@ -66,10 +67,10 @@ Status DiskSpace::admit(const Batch& batch, ReserveAccess access) {
 
 bool DiskSpace::may_use_reserve(const Batch& batch, ReserveAccess access) const {
   if (!config_.managed.load()) return false;
+  const std::uint64_t floor = config_.options.memtable_bytes / reserve_floor_divisor;
   if (access == ReserveAccess::last_quarter)
-    return usable_bytes_.load() >=
-           std::min(manifest_room, reserve_bytes() / reserve_floor_divisor) + batch.size();
-  if (usable_bytes_.load() < reserve_bytes() / reserve_floor_divisor + batch.size()) return false;
+    return usable_bytes_.load() >= std::min(manifest_room, floor) + batch.size();
+  if (usable_bytes_.load() < floor + batch.size()) return false;
   if (access == ReserveAccess::all) return true;
   std::string encoded;
   batch.encode(encoded, config_.disk_ids);

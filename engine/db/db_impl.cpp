@@ -10,6 +10,7 @@
 #include "engine/db/range_export.hpp"
 #include "engine/db/range_filter.hpp"
 #include "engine/db/recovery.hpp"
+#include "engine/headroom.hpp"
 #include "engine/table/merging_iterator.hpp"
 #include "engine/value_files.hpp"
 #include "engine/version/point_lookup.hpp"
@@ -111,6 +112,11 @@ IndexMemory index_memory(const Db& db) { return dynamic_cast<const DbImpl&>(db).
 Reserve reserve_of(const Db& db) {
   const auto* const impl = dynamic_cast<const DbImpl*>(&db);
   return impl != nullptr ? impl->reserve() : Reserve();
+}
+
+std::uint64_t headroom_of(const Db& db) {
+  const auto* const impl = dynamic_cast<const DbImpl*>(&db);
+  return impl != nullptr ? impl->headroom() : std::uint64_t{INT64_MAX};
 }
 
 Status discard_range(Db& db, TableId table, const Range& range) {

@@ -116,6 +116,7 @@ class DbImpl final : public Db, public Maintenance {
 
   Status enqueue(Batch batch, Durability durability, CommitDone done, ReserveAccess access);
   Reserve reserve() const { return {space_.reserve_bytes(), space_.full()}; }
+  std::uint64_t headroom() const { return space_.headroom(); }
   void enable_partitioned_tables(std::size_t bytes) { store_.partition_bytes.store(bytes); }
   void enable_value_files(std::size_t threshold) { store_.value_threshold.store(threshold); }
   void enable_value_dictionaries() { store_.value_dictionaries.store(true); }

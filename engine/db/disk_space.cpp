@@ -33,6 +33,10 @@ std::uint64_t DiskSpace::reserve_bytes() const {
          std::max<std::uint64_t>(config_.options.memtable_bytes, file);
 }
 
+std::uint64_t DiskSpace::headroom() const {
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(headroom_.load(), 0));
+}
+
 void DiskSpace::measure() {
   const auto room = config_.files.free_space(config_.options.directory);
   if (!room) return;

@@ -34,6 +34,8 @@ class DiskSpace {
   bool full() const { return full_.load(std::memory_order_relaxed); }
   Error full_error() const;
   std::uint64_t reserve_bytes() const;
+  /// What is free beyond the reserve.
+  std::uint64_t headroom() const;
   /// How many bytes the log may allocate ahead of its frames.
   std::uint64_t log_preallocation_max() const;
 

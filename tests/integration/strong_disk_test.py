@@ -165,6 +165,22 @@ class StrongDiskTest(unittest.TestCase):
         self.assertTrue(node.ask("GET", "/v1/history/s").json()["short"])
         self.assertEqual([node.ask("GET", watch + since).status for since in (cursor, "now")], [410, 200])
 
+    def test_old_values_that_exceed_the_free_space_do_not_stall_a_delete(self):
+        server, disk = self.start_on_small_disk("--memtable-mib", "4")
+        node, keys = server.node, [f"k{number}" for number in range(60)]
+        self.assertEqual(node.ask("PUT", "/v1/buckets/s", '{"conflict":"strong","shards":1}').status, 201)
+        for key in keys:
+            wait_until(lambda: node.put(key, os.urandom(250_000), bucket="s").status < 300, 60, "a write")
+        self.assertEqual(node.ask("PATCH", "/v1/buckets/s", '{"history":3600,"old_values":true}').status, 200)
+        wait_until(lambda: is_idle(disk), 60, "compactions end")
+        with open(disk / "filler", "wb") as filler:
+            os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - (26 << 20))
+        wait_until(lambda: is_idle(disk), 60, "the node has measured the disk")
+        deleted = node.ask("POST", "/v1/txn/s", json.dumps({"then": [{"op": "delete", "key": key} for key in keys]}))
+        self.assertEqual(deleted.status, 200, deleted)
+        wait_until(lambda: node.put("more", b"v", bucket="s").status < 300, 20, "writes continue")
+        self.assertTrue(node.ask("GET", "/v1/history/s").json()["short"])
+
     def test_a_full_replica_with_a_small_memtable_is_discarded_and_fetched_again(self):
         self.discard_full_replica(left=7 << 18)  # a flush often needs more
 

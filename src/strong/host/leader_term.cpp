@@ -2,6 +2,8 @@
 
 #include "base/check.hpp"
 #include "cluster/administration.hpp"
+#include "engine/headroom.hpp"
+#include "engine/reserve.hpp"
 #include "kv/flow/governor.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
@@ -142,6 +144,14 @@ Duration LeaderTerm::served() const { return serving_clock_.served(now()) - serv
 const GroupSizes* LeaderTerm::group_sizes() const { return replica_.group_sizes(); }
 
 Status LeaderTerm::writable() const { return replica_.writable(); }
+
+// The budget includes the unapplied writes of this loop. Half of the reserve counts as room, so
+// that small writes fit until the disk is full.
+bool LeaderTerm::has_room_for(std::size_t bytes) const {
+  constexpr std::uint64_t copies = 4;  // as an entry and as rows, each in the log and in a flush
+  return copies * bytes + host_.leader_budget->used <=
+         engine::headroom_of(host_.db()) + engine::reserve_of(host_.db()).bytes / 2;
+}
 
 void LeaderTerm::confirm(UniqueFunction<void()> done) {
   if (stopped_) return;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "raft/core.hpp"
+#include "strong/disk_room.hpp"
 #include "strong/host/host_context.hpp"
 #include "strong/machine.hpp"
 
@@ -17,7 +18,9 @@ class Replica;
 class ServingClock;
 
 /// For use on the host's loop. Owned by its replica; tasks and jobs refer to it weakly.
-class LeaderTerm final : public Leadership, public std::enable_shared_from_this<LeaderTerm> {
+class LeaderTerm final : public Leadership,
+                         public DiskRoom,
+                         public std::enable_shared_from_this<LeaderTerm> {
  public:
   LeaderTerm(const Replica& replica, TermFacts facts, std::shared_ptr<const Rows> rows);
   ~LeaderTerm() override;
@@ -65,6 +68,7 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   Ticket write(std::vector<RowChange> changes) override;
   Ticket proposed() const override { return proposed_; }
   Status writable() const override;
+  bool has_room_for(std::size_t bytes) const override;
   void confirm(UniqueFunction<void()> done) override;
   void offload(Job job, UniqueFunction<void()> done) override;
   void send(unsigned shard, SharedBytes request, Instant deadline, Respond done) override;

@@ -2,6 +2,7 @@
 #include "engine/maintenance.hpp"
 
 #include "base/coding.hpp"
+#include "engine/reserve.hpp"
 #include "tests/engine/history.hpp"
 #include "tests/engine/torture.hpp"
 
@@ -179,6 +180,23 @@ TEST_CASE("a full disk takes deletes, and reclaiming their space lets writes in 
   CHECK(*t.files.free_space("db") > 40'000);
   CHECK(t.db.put(0, "again", t.noise(500)));
   CHECK(t.db.content(0).size() == static_cast<std::size_t>(count / 2 + 1));
+}
+
+TEST_CASE("a large table file does not shut deletes out of a full disk", "[engine][maintenance]") {
+  Options options = small_options();
+  options.memtable_bytes = 16 << 10;
+  options.table_file_bytes = 1 << 20;
+  Managed t(options);
+  constexpr std::uint64_t large = 1 << 30;
+  t.files.set_capacity(large);
+  t.fill(1000, 500);
+  REQUIRE(t.db->flush_sync());
+  t.db.lane.run_all();
+  REQUIRE(reserve_of(*t.db).bytes / 4 > options.memtable_bytes);
+  t.files.set_capacity(large - *t.files.free_space("db") + options.memtable_bytes);
+  REQUIRE(t.upkeep().resume());
+  CHECK(code_of(t.db.put(0, "more", "v")) == ErrorCode::no_space);
+  CHECK(t.db.remove(0, Managed::key(0)));
 }
 
 TEST_CASE("reclaiming removes deleted, overwritten and expired values and nothing else",

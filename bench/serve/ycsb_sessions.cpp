@@ -149,18 +149,16 @@ class MongoRecordSession final : public RecordSession {
 
   YcsbJson write_command(const Operation& step) const {
     YcsbJson command;
-    if (step.action == Action::insert && batch_ == 1) {
+    if (step.action == Action::insert) {
       command["insert"] = "kv";
-      command["documents"].emplace_back(whole_record())["_id"] = record_key(step.key);
+      command["ordered"] = batch_ == 1;
+      for (unsigned i = 0; i < batch_; ++i)
+        command["documents"].emplace_back(whole_record())["_id"] = record_key(step.key + i);
     } else {
-      const bool loads = batch_ > 1;
       command["update"] = "kv";
-      for (unsigned i = 0; i < batch_; ++i) {
-        YcsbJson& update = command["updates"].emplace_back();
-        update["q"]["_id"] = record_key(step.key + i);
-        update["u"] = loads ? whole_record() : YcsbJson{{"$set", one_field()}};
-        update["upsert"] = loads;
-      }
+      YcsbJson& update = command["updates"].emplace_back();
+      update["q"]["_id"] = record_key(step.key);
+      update["u"]["$set"] = one_field();
     }
     command["writeConcern"] = {{"w", "majority"}, {"j", true}};
     // Loading waits for both secondaries, so that neither is still synchronizing afterwards.
@@ -176,12 +174,17 @@ class MongoRecordSession final : public RecordSession {
     append_mongo_message(out, body);
   }
 
-  Taken parse(const Operation& step, std::string_view in) const override {
+  bool is_written(std::string_view response) const {
     constexpr std::string_view none_matched("\x10n\0\0\0\0\0", 7);  // n: 0, in BSON
+    const std::size_t errors = occurrences(response, "errmsg");
+    // The load retries batches, so their records may exist.
+    if (batch_ > 1) return errors == occurrences(response, "E11000 duplicate key");
+    return errors + occurrences(response, none_matched) == 0;
+  }
+
+  Taken parse(const Operation& step, std::string_view in) const override {
     const std::string_view response = first_mongo_message(in);
-    const bool ok =
-        reads(step) ? records_in(response) > 0
-                    : occurrences(response, "errmsg") + occurrences(response, none_matched) == 0;
+    const bool ok = reads(step) ? records_in(response) > 0 : is_written(response);
     return {.bytes = response.size(), .answered = !response.empty(), .ok = ok};
   }
 

@@ -228,6 +228,7 @@ Status read_head(std::string_view head, char version, Object& object) {
   Reader reader(head);
   StrictReader strict(reader);
   const std::uint64_t count = strict.number(sibling_count_max);
+  object.live.reserve(count);
   for (std::uint64_t i = 0; i < count; ++i) {
     Sibling& sibling = object.live.emplace_back();
     read_sibling(reader, strict, version, sibling, sibling.partial_size);

@@ -40,10 +40,11 @@ std::optional<ListItem> list_item(MergedKey key, cluster::Conflicts conflicts, W
 
 Result<std::vector<Sibling>> entries_of(const std::vector<PageValue>& records) {
   std::vector<Sibling> live;
-  live.reserve(records.size());
+  if (records.size() > 1) live.reserve(records.size());
   for (const PageValue& record : records) {
     Result<Object> object = decode_record(record.value);
     if (!object) return object.error();
+    if (records.size() == 1) return std::move(object->live);
     for (Sibling& entry : object->live) live.push_back(std::move(entry));
   }
   return live;

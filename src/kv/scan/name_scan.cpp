@@ -83,11 +83,17 @@ class NameRows {
   std::unique_ptr<engine::Iterator> rows_;
 };
 
-NamedKey key_of(const NameOrder& order, Place place, Object object) {
+/// `object` is the decoded `record`.
+NamedKey key_of(const NameOrder& order, Place place, Object object,
+                const std::optional<SharedBytes>& record) {
   NamedKey key{std::move(place.name), place.arc, digest(object), order.full.contains(place.arc)};
   if (!key.full) return key;
   if (order.records) {
-    key.live = page_key({}, std::move(object), true, true).live;
+    // These pages are compared by digest and never merged by dot, so one value holds all entries.
+    if (!record || object.live.empty()) return key;
+    PageValue& whole = key.live.emplace_back();
+    whole.dot = object.live.front().dot;
+    whole.value = *record;
     return key;
   }
   key.live.reserve(object.live.size());
@@ -171,7 +177,7 @@ class PageMaker {
       // even so, because it stands for the members that were skipped.
       if (std::ranges::all_of(object->live, &Sibling::removed) && !order_.first_members) continue;
       Place place{places[i].name, {}, places[i].arc};
-      keys_.push_back(key_of(order_, std::move(place), std::move(*object)));
+      keys_.push_back(key_of(order_, std::move(place), std::move(*object), record));
       bytes_ += size_of(keys_.back());
     }
     return places.size();

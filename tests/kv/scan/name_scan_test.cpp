@@ -3,6 +3,7 @@
 
 #include "engine/value_files.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/scan/list_items.hpp"
 #include "kv/scan/page_scan.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/names.hpp"
@@ -48,6 +49,23 @@ std::vector<std::string> names_of(const NamePage& page) {
   std::vector<std::string> names;
   for (const NamedKey& key : page.keys) names.push_back(key.name);
   return names;
+}
+
+TEST_CASE("a page of records has all entries of a key in one value", "[names]") {
+  Transfer t;
+  build_key_index(t.a().db());
+  t.a().put(0, "first");
+  t.a().put(0, "second", DotSet());
+  NameOrder order = order_of(1);
+  order.records = true;
+  const NamePage page = read(t.a(), order);
+  REQUIRE(page.keys.at(0).live.size() == 1);
+  CHECK(well_formed(page.keys[0].live[0].dot));
+  const Result<std::vector<Sibling>> entries = entries_of(page.keys[0].live);
+  REQUIRE(entries);
+  REQUIRE(entries->size() == 2);
+  CHECK(entries->front().value.view() == "first");
+  CHECK(entries->back().value.view() == "second");
 }
 
 TEST_CASE("a page is bounded by the bytes that it reads, in either table format",

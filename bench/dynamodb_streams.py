@@ -59,7 +59,8 @@ def poll_cost(servers: Servers, polls: int) -> float:
 def compare(title: str, clusters: list[Servers], polls: int, rounds: int) -> None:
     """The clusters take turns, so that other load affects both alike. The first round warms them up."""
     costs = [[poll_cost(servers, polls) for servers in clusters] for _ in range(1 + rounds)]
-    few, many = map(statistics.median, zip(*costs[1:]))
+    few = statistics.median(each[0] for each in costs[1:])
+    many = statistics.median(each[1] for each in costs[1:])
     print(f"| {title} | {few:.0f} | {many:.0f} | {many / few:.2f} |", flush=True)
 
 

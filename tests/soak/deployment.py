@@ -14,7 +14,7 @@ from schedule import HOME
 MEMORY_MIB, MEMTABLE_MIB = 16, 4
 DOWN_AFTER, STABLE_FOR = 20, 3
 WAIT_SECONDS_MAX = 900
-REPORT_SECONDS = 60  # the follower changes the metadata this often, which is no progress
+REPORTERS, REPORT_SECONDS = 2, 60  # the follower and the backups change the metadata this often, which is no progress
 DIAGNOSTICS = ("cluster", "cluster/autopilot", "overview", "transfers", "hints", "anti-entropy", "workers",
                "shards/bank")
 LINK = "the link between the regions"
@@ -190,7 +190,7 @@ class Deployment(contextlib.ExitStack):
                 now = time.monotonic()
                 with contextlib.suppress(Failure):
                     self.epoch = max(self.epoch, self.document(AUTOPILOT)["epoch"])
-                if self.epoch > epoch + 1 + (now - progressed) // REPORT_SECONDS:
+                if self.epoch > epoch + REPORTERS * (1 + (now - progressed) // REPORT_SECONDS):
                     epoch, progressed = self.epoch, now
                 if now - progressed > self.options.patience or now - began > WAIT_SECONDS_MAX:
                     self.save_diagnostics()

@@ -10,6 +10,7 @@ using namespace testing;
 Join join_with(std::uint64_t instance, const std::string& key) {
   Join made = join(instance, "pod");
   made.key = key;
+  made.registration.features.max = 6;
   return made;
 }
 
@@ -33,6 +34,20 @@ TEST_CASE("the last key of a removed node stays banned, and its name is free") {
   CHECK(refused(state, SetNodeKey{node, "other"}).code == ErrorCode::denied);
   CHECK(refused(state, join_with(10, "last")).message.find("removed") != std::string::npos);
   CHECK(done(state, join_with(10, "new")).node != node);
+}
+
+TEST_CASE("a member that is taken back gets its own key, not that of a removed namesake") {
+  State state = founded_at(GENERATE(5U, 6U), 2);
+  state.autopilot.enabled = true;
+  const NodeId removed = done(state, join_with(9, "former")).node;
+  done(state, Unstage{removed});
+  state.autopilot.rejoins[removed] = Rejoin::discard_data;
+  const NodeId node = done(state, join_with(10, "current")).node;
+  const NodeId successor = done(state, ClaimName{state.epoch, join_with(11, "current")}).node;
+  REQUIRE(state.node_keys.at(successor) == "current");
+  done(state, AutoStep{state.epoch, {{node, AutoAction::take_back}}});
+  // Level 5 must agree with release 0.5.0.
+  CHECK(state.node_keys.at(node) == (state.feature_level == 5 ? "former" : "current"));
 }
 
 TEST_CASE("keys enter the log only from feature level 2") {

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <string>
+#include <tuple>
 #include <utility>
 
 namespace ouro::cluster::apply_parts {
@@ -98,21 +99,36 @@ void give_up_name(State& state, NodeId node) {
   state.members.at(node).name = std::move(name);
 }
 
+/// The node that has the TLS key of a replaced member: the last one to use its name. Earlier nodes
+/// of that name may have had other keys.
+std::optional<NodeId> key_heir(const State& state, NodeId node, const std::string& name) {
+  std::vector<NodeId> owners;
+  for (const auto& [owner, key] : state.node_keys)
+    if (std::ranges::count(former_key_owners(state, owner), node) > 0 &&
+        may_inherit_key(state, owner, name))
+      owners.push_back(owner);
+  if (owners.empty()) return std::nullopt;
+  // Members on release 0.5.0 take the first, and all must reach the same state.
+  if (!supports(state.feature_level, Feature::absent_replicas)) return owners.front();
+  return std::ranges::max(owners, {}, [&](NodeId owner) {
+    const auto removed = state.removed.find(owner);
+    const Epoch member_until =
+        removed != state.removed.end() ? removed->second.removed : state.epoch;
+    return std::tuple(successor_of(state, node) == owner, member_until, owner);
+  });
+}
+
 Result<Applied> take_back(State& state, NodeId node, const Origin& origin) {
   const auto out = state.autopilot.out.find(node);
   if (out == state.autopilot.out.end() || out->second.reason != OutReason::replaced)
     return invalid(title(state, node) + " was not replaced");
   begin(state);
+  if (const std::optional<NodeId> heir = key_heir(state, node, out->second.name)) {
+    state.node_keys[node] = state.node_keys.at(*heir);
+    state.node_keys.erase(*heir);
+  }
   if (const std::optional<NodeId> successor = successor_of(state, node))
     give_up_name(state, *successor);
-  const auto key = std::ranges::find_if(state.node_keys, [&](const auto& entry) {
-    return std::ranges::count(former_key_owners(state, entry.first), node) > 0 &&
-           may_inherit_key(state, entry.first, out->second.name);
-  });
-  if (key != state.node_keys.end()) {
-    state.node_keys[node] = key->second;
-    state.node_keys.erase(key);
-  }
   state.members.at(node).name = out->second.name;
   recall_member(state, node);
   return record_action(state, origin, AutoAction::take_back, node);

@@ -32,7 +32,9 @@ class StubHandler(http.server.BaseHTTPRequestHandler):
             self.rfile.read(1)  # until the client gives up
             self.close_connection = True
             return
-        body = json.dumps({"code": "forbidden", "detail": "from the stub"}).encode()
+        # The client library takes an incomplete document for a proxy's, and tries the other nodes.
+        body = json.dumps({"code": "forbidden", "detail": "from the stub", "status": 403,
+                           "retryable": False, "indeterminate": False}).encode()
         self.send_response(403)
         self.send_header("Content-Type", "application/problem+json")
         self.send_header("Content-Length", str(len(body)))

@@ -1,4 +1,5 @@
 """The database of strong buckets on real disks that fill up or are corrupted, and what doctor reports."""
+import errno
 import json
 import os
 import pathlib
@@ -112,7 +113,12 @@ class StrongDiskTest(unittest.TestCase):
             space = os.statvfs(disk)
             with open(disk / "filler", "ab") as filler:
                 if (excess := space.f_bavail * space.f_frsize - left) > 0:
-                    os.posix_fallocate(filler.fileno(), filler.tell(), excess)
+                    try:
+                        os.posix_fallocate(filler.fileno(), filler.tell(), excess)
+                    except OSError as error:
+                        if error.errno != errno.ENOSPC:
+                            raise
+                        return False  # the node has written since the space was measured
             answer = server.node.put("more", b"v", bucket="s", query="?timeout=500")
             return answer.status == 507 and not server.is_ready()
 

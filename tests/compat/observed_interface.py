@@ -190,6 +190,8 @@ class Observer:
     def write_data(self):
         node = self.node
         self.request("PUT", "/v1/buckets/watched", {"watch": True})
+        # A key's report lists its dot log rows, which only a watched bucket retains after replication.
+        self.request("PUT", "/v1/buckets/b", {"watch": True})
         self.request("PUT", "/v1/buckets/guarded", {"require_context": True, "siblings_max": 1})
         servers.wait_until_connected(self.nodes)
         for bucket in ("b", "watched"):

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 LEFT, TOP, WIDTH, HEIGHT, GAP = 70, 60, 660, 130, 60
-COLORS = ("#0072b2", "#009e73", "#d55e00")  # distinct also with color blindness
+COLORS = ("#0072b2", "#009e73", "#d55e00", "#cc79a7")  # distinct also with color blindness
 
 
 class Chart(NamedTuple):

@@ -3,11 +3,12 @@ import argparse
 import math
 from typing import Any
 
-from report_markdown import number, ratio, spread, table
+from report_markdown import number, spread, table
 from report_plot import Chart, svg
 from report_result import Result
 
-SERVERS = {"eventual": "Ouro, eventual", "strong": "Ouro, strong", "mongodb": "MongoDB"}
+PEERS = {"mongodb_16x": "MongoDB, 16× cache", "mongodb": "MongoDB, equal cache"}
+SERVERS = {"eventual": "Ouro, eventual", "strong": "Ouro, strong", **PEERS}
 WORKLOADS = (*"abcdef", "sustained")
 PLOT = "ycsb.svg"
 RECORD_BYTES = 1000  # of its values alone
@@ -64,18 +65,19 @@ def servers_with(result: Result, figure: str) -> dict[str, str]:
     return {server: title for server, title in SERVERS.items() if f"{server}/{figure}" in result.samples}
 
 
-def efficiency(result: Result, server: str, letter: str) -> str:
-    if {server, "mongodb"} - set(servers_with(result, f"{letter}/cpu_us")):
+def efficiency(result: Result, server: str, peer: str, letter: str) -> str:
+    if {server, peer} - set(servers_with(result, f"{letter}/cpu_us")):
         return "–"
-    failed = result.failures(f"{server}/{letter}/") + result.failures(f"mongodb/{letter}/")
-    factor = ratio(result, f"mongodb/{letter}/cpu_us", f"{server}/{letter}/cpu_us")
-    return f"{factor}×, with failures" if failed else f"{factor}×"
+    factor = result.median(f"{peer}/{letter}/cpu_us") / result.median(f"{server}/{letter}/cpu_us")
+    failures = [f" ({failed:,} failed on {product})" for name, product in ((server, "Ouro"), (peer, "MongoDB"))
+                if (failed := result.failures(f"{name}/{letter}/"))]
+    return f"{factor:.1f}×" + "".join(failures)
 
 
 def summary(result: Result) -> str:
-    return table(["Work per CPU second in YCSB, relative to MongoDB", *"ABCDEF"],
-                 ([f"{server} buckets", *(efficiency(result, server, letter) for letter in "abcdef")]
-                  for server in ("eventual", "strong")))
+    return table(["Work per CPU second in YCSB", "Relative to", *"ABCDEF"],
+                 ([f"{server} buckets", title, *(efficiency(result, server, peer, letter) for letter in "abcdef")]
+                  for peer, title in PEERS.items() for server in ("eventual", "strong")))
 
 
 def tables(result: Result) -> str:

@@ -97,9 +97,9 @@ void add_types_options(CLI::App& app, Settings& settings, bool& types) {
 }
 
 void add_ycsb_options(CLI::App& app, Settings& settings, bool& ycsb) {
-  app.add_flag(
-         "--ycsb", ycsb,
-         "YCSB, as JSON. --servers: eventual, strong, mongodb. --workloads: a to f, sustained")
+  app.add_flag("--ycsb", ycsb,
+               "YCSB, as JSON. --servers: eventual, strong, mongodb, mongodb_16x. "
+               "--workloads: a to f, sustained")
       ->excludes("--quick", "--profile", "--security", "--strong", "--production", "--peers",
                  "--guard", "--types");
   app.add_option("--rate", settings.rate, "Of the workload sustained; 0: 70% of the server's peak")

@@ -214,8 +214,10 @@ Result<Server> ycsb_server(const Settings& settings, const std::string& name) {
   } else if (name == "strong") {
     server = bucket_server(settings.ouro, settings.memory_mib,
                            "conflict=strong shards=" + std::to_string(settings.shards));
-  } else if (name == "mongodb") {
-    for (const Server& peer : replicated_peers(settings.memory_mib))
+  } else if (name == "mongodb" || name == "mongodb_16x") {
+    // The larger cache shows how much of MongoDB's work is due to the scaled-down one.
+    const unsigned cache_mib = settings.memory_mib * (name == "mongodb" ? 1 : 16);
+    for (const Server& peer : replicated_peers(cache_mib))
       if (peer.name == "mongodb_3") server = peer;
   }
   if (!server.start) return Error{ErrorCode::not_found, "it is unknown or not on the PATH"};
@@ -252,7 +254,7 @@ int run_ycsb(const Settings& settings, const std::string& directory) {
                stderr);
     return 1;
   }
-  const std::vector<std::string> all{"eventual", "strong", "mongodb"};
+  const std::vector<std::string> all{"eventual", "strong", "mongodb", "mongodb_16x"};
   const std::string place = directory + "/ycsb";
   YcsbSamples samples;
   int code = 0;

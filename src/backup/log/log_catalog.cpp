@@ -13,6 +13,7 @@ namespace {
 
 /// Reading ahead hides the latency of small objects. Large ones would only take more memory.
 constexpr std::size_t log_read_ahead_bytes = std::size_t{8} << 20;
+constexpr Sha256Digest no_predecessor{};
 
 std::size_t changes_size(const LogObject& object) {
   std::size_t size = 0;
@@ -105,7 +106,7 @@ Status read_log(Repository& repository, const LogSpan& span,
       Result<LogObject>& object = *ahead[i];
       if (object) {
         const bool is_foreign = rest[i] == successor && object->predecessor != hash &&
-                                object->predecessor != Sha256Digest();
+                                object->predecessor != no_predecessor;
         successor = rest[i] + 1;
         hash = object->hash;
         width =

@@ -85,7 +85,7 @@ void EventServer::seek(CallHandle call, Stamp since) {
         events->past_markers = past_markers;
         events->resolved = born;
       }
-      term_.calls.respond_read(call, 0, std::move(found));
+      term_.calls.respond_read(call, 0, found);
     });
   });
 }

@@ -61,7 +61,8 @@ TEST_CASE("a seed brings the log's summary, which is discarded with the clock",
   summary.add_logged(t.a().clock(), 1);
   engine::Batch batch;
   add_summary(batch, arc1, summary.encode());
-  REQUIRE(t.a().run(committed(t.a().db(), std::move(batch), engine::Durability::disk)));
+  const auto stored = t.a().run(committed(t.a().db(), std::move(batch), engine::Durability::disk));
+  REQUIRE(stored);
   REQUIRE(t.j().run(t.seed()));
   CHECK((read_summary(t.j().db(), arc1, nullptr)->summary == summary));
   REQUIRE(t.j().run(t.j().home().streams().forget_clock(arc1)));

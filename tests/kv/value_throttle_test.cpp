@@ -69,7 +69,8 @@ TEST_CASE("a large write waits again if the engine fills up right after its admi
     for (unsigned row = 0; node.db().pressure().permille < 1000; ++row) {
       engine::Batch batch;
       batch.put(hints_table, std::to_string(row), value);
-      REQUIRE(node.db().commit_sync(std::move(batch), engine::Durability::os));
+      const auto stored = node.db().commit_sync(std::move(batch), engine::Durability::os);
+      REQUIRE(stored);
     }
     return seen;
   };

@@ -49,9 +49,9 @@ TEST_CASE("writes succeed and reach the new replica while it seeds", "[seed]") {
     s.pass(200ms);
   }
   REQUIRE(s.change_ends());
-  CHECK(s.missing_keys("old", key_count) == "");
+  CHECK(s.missing_keys("old", key_count).empty());
   for (int round = 0; round < 20; ++round)
-    CHECK(s.missing_keys(std::to_string(round) + "-", 5) == "");
+    CHECK(s.missing_keys(std::to_string(round) + "-", 5).empty());
 }
 
 TEST_CASE("a join ends with all keys after either node crashes during a seed", "[seed]") {
@@ -62,7 +62,7 @@ TEST_CASE("a join ends with all keys after either node crashes during a seed", "
     s.world.start(victim);
     REQUIRE(s.soon([&] { return s.world.ready(victim); }));
     REQUIRE(s.change_ends());
-    CHECK(s.missing_keys("old", key_count) == "");
+    CHECK(s.missing_keys("old", key_count).empty());
   }
 }
 
@@ -71,7 +71,7 @@ TEST_CASE("an abort during a seed loses no key", "[seed]") {
   REQUIRE(s.world.carry_out(founder, cluster::Abort{s.state()->change->id}, 5s));
   REQUIRE(s.change_ends());
   s.pass(30s);
-  CHECK(s.missing_keys("old", key_count) == "");
+  CHECK(s.missing_keys("old", key_count).empty());
 }
 
 }  // namespace

@@ -150,15 +150,18 @@ class Deployment(contextlib.ExitStack):
             with contextlib.suppress(Failure):
                 (directory / f"{route.replace('/', '-')}.json").write_text(json.dumps(self.document(f"/v1/{route}")))
 
+    def send_auth(self, method, path, **body):
+        return self.retry(path, lambda: self.contacts()[0].request(method, f"/v1/auth/{path}", json.dumps(body)))
+
+    def set_role(self, name, *more_verbs):
+        verbs = ["read", "write", "delete", "list", "watch", "bucket_admin", *more_verbs]
+        self.send_auth("PUT", f"roles/{name}", grants=[{"bucket": name, "verbs": verbs}, {"verbs": ["route"]}])
+
     def add_user(self, name, aws=False):
         """The user may use only the bucket of the same name."""
-        def send(method, path, **body):
-            return self.retry(path, lambda: self.contacts()[0].request(method, f"/v1/auth/{path}", json.dumps(body)))
-
-        verbs = ["read", "write", "delete", "list", "watch", "bucket_admin"]
-        send("PUT", f"roles/{name}", grants=[{"bucket": name, "verbs": verbs}, {"verbs": ["route"]}])
-        send("PUT", f"users/{name}", roles=[name])
-        self.credentials[name] = send("POST", "tokens", user=name, aws=aws).json()
+        self.set_role(name)
+        self.send_auth("PUT", f"users/{name}", roles=[name])
+        self.credentials[name] = self.send_auth("POST", "tokens", user=name, aws=aws).json()
 
     def add_service_user(self, name, *grants):
         """Returns the file with its token."""

@@ -133,6 +133,7 @@ class Scenario:
         for each in self.applications:
             if each.history:
                 self.cluster.insist("bucket", "set", each.name, *each.history.split())
+                self.cluster.set_role(each.name, "history")  # its mirror reads values older than ten minutes
             if isinstance(each, applications.Orders):
                 self.consumers.append(Trigger(self.cluster, each))
         self.cluster.wait_redundant()

@@ -93,7 +93,7 @@ struct HistoryCluster : ShardCluster {
     for (const NodeId node : sim.serving()) sim.machine(node).wall().jump(-1h);
     await_lead(shard, true);
     sim.scheduler().run_for(90s);
-    restart_leader(1 - shard);  // the next one waits anew
+    restart_leader(1 - shard);  // the next one waits again
     await_lead(shard, false);
     REQUIRE(history(1 - shard).clock_lead != 0);
   }

@@ -42,7 +42,7 @@ class TableClient {
   std::string bucket_;
 };
 
-/// The failure that a node reports as `exception`, which no retry mends.
+/// The failure that a node reports as `exception`, which no retry fixes.
 sdk::Failure table_failure(std::string exception, std::string message);
 
 /// Whether the cause may pass without anyone's action.

@@ -41,7 +41,7 @@ int report_trigger_failure(const sdk::Failure& failure, const Trigger& trigger,
   if (!cannot_resume) return report_table_failure(failure);
   return report_table_failure(
       failure,
-      "the handler may lack changes; to begin anew with the table's latest stream, run: " +
+      "the handler may lack changes; to start over with the table's latest stream, run: " +
           shell_command(with_operands({"ouro", "del"}, {checkpoints.name(), trigger.key})));
 }
 

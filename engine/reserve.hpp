@@ -17,6 +17,10 @@ struct Reserve {
 /// Does no I/O and takes no lock.
 Reserve reserve_of(const Db& db);
 
+/// The bytes that can be committed before the reserve is in use. Does no I/O and takes no lock.
+/// At most INT64_MAX, which is also the result for a database that is not from Db::open().
+std::uint64_t headroom_of(const Db& db);
+
 /// Like Db::commit(), but the batch may use the reserve whatever MaintenancePolicy says of its
 /// puts. The last quarter of the reserve stays closed.
 Status commit_from_reserve(Db& db, Batch batch, Durability durability, CommitDone done);

@@ -10,7 +10,7 @@
 #include "engine/db/range_export.hpp"
 #include "engine/db/range_filter.hpp"
 #include "engine/db/recovery.hpp"
-#include "engine/headroom.hpp"
+#include "engine/reserve.hpp"
 #include "engine/table/merging_iterator.hpp"
 #include "engine/value_files.hpp"
 #include "engine/version/point_lookup.hpp"

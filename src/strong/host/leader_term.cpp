@@ -2,7 +2,6 @@
 
 #include "base/check.hpp"
 #include "cluster/administration.hpp"
-#include "engine/headroom.hpp"
 #include "engine/reserve.hpp"
 #include "kv/flow/governor.hpp"
 #include "runtime/post.hpp"

@@ -269,7 +269,10 @@ struct EventGroup {
 struct Events {
   std::vector<EventGroup> groups{};  ///< Not empty after filtering by the prefix.
   FeedPosition position{};           ///< How far the shard's events were examined.
-  Stamp resolved = 0;                ///< All events after `position` have higher stamps.
+  /// All events after `position` have higher stamps. For PollCall::since it is instead the stamp of
+  /// the shard's marker in its parent, if that is not before `since` and the shard is not `unborn`,
+  /// as after a reset of its clock; otherwise 0. The caller checks that it starts past that marker.
+  Stamp resolved = 0;
   /// For PollCall::since: the shard was split off later, so its parent's marker leads to it.
   bool unborn = false;
   /// For PollCall::since: no marker follows `position`, so it leads to no unborn child.

@@ -235,7 +235,7 @@ export function Overview() {
       {regions.length > 1 ? <Regions regions={regions} document={document} /> : <SmallRing nodes={nodes} />}
       <Traffic moments={latest(live.value.moments, 300)} facts={live.value.facts} />
       <Panel title="Nodes" wide>{nodes.length > strip_from ? <Strip nodes={nodes} /> : <NodeTable nodes={nodes} />}</Panel>
-      {document.follower && <Follower report={document.follower} />}
+      {document.follower && <Follower report={document.follower} now={document.as_of} />}
     </div>
   );
 }

@@ -29,7 +29,13 @@ export interface BucketProperties {
   [property: string]: string | number | boolean | Record<string, number> | undefined;
 }
 
-const OMITTED_DEFAULTS = { quota: 0, history: 0, history_mib: 0, old_values: false, aws_settings: 'enforce' };
+const OMITTED_DEFAULTS: BucketProperties = {
+  quota: 0,
+  history: 0,
+  history_mib: 0,
+  old_values: false,
+  aws_settings: 'enforce',
+};
 
 /** Makes objects, such as `regions`, comparable whatever the order of their fields. */
 function canonical(value: unknown): string {

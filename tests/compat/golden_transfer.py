@@ -58,6 +58,20 @@ def write_cluster(release, binary, nodes, output, clock):
     return {"received": received}
 
 
+def wait_for_source(source, holds, what):
+    """The source exits once the transfer has ended, which can be at any time. Any other exit fails."""
+    def holds_or_has_left():
+        if not source.is_running():
+            assert source.process.returncode == 0, f"exit code {source.process.returncode}\n{source.log_tail()}"
+            return True
+        try:
+            return holds()
+        except servers.TRANSPORT_ERRORS:
+            return False
+
+    servers.wait_until(holds_or_has_left, lambda: f"{what}\n{source.log_tail()}")
+
+
 class Transfer:
     """Checks of the interrupted transfer of `release`."""
 
@@ -67,10 +81,17 @@ class Transfer:
     def test_the_transfer_finishes_with_every_key_and_with_the_writes_made_meanwhile(self):
         nodes = source, receiver = golden_servers(self.release, self.addCleanup, "transfer")
         self.assertEqual(len(stored_keys(CURRENT, receiver, "data")), self.release.expected["transfer"]["received"])
-        servers.start_each({node: self.release.binary if node.name in self.old_nodes else CURRENT for node in nodes},
-                           OURO_TRANSFER_MIB_PER_SECOND="1")
-        if self.raises_level:
-            servers.raise_feature_level(nodes[::-1], servers.highest_level())
+        # Finding the level starts a cluster, which would take longer than the transfer.
+        level = servers.highest_level() if self.raises_level else None
+        for node in nodes:
+            node.launch(self.release.binary if node.name in self.old_nodes else CURRENT,
+                        OURO_TRANSFER_MIB_PER_SECOND="1")
+        wait_for_source(source, source.is_ready, "the source is ready")
+        receiver.wait_until_ready()
+        if level:
+            servers.raise_feature_level([receiver], level)
+            wait_for_source(source, lambda: source.ask("GET", "/v1/cluster").json().get("feature_level") == level,
+                            f"the source reports feature level {level}")
         expected = values_of(self.release)
         for deleted, replaced in zip(KEYS[::500], KEYS[1::500]):
             servers.wait_until(lambda: receiver.delete(deleted, BUCKET).status in (204, 404), "a delete succeeds")

@@ -335,7 +335,8 @@ class Cluster:
         return ["--node", f"https://{address}", "--ca-file", self.ca_file, "--token-file", self.admin_token_file]
 
     def _lines_until_ready(self):
-        end, text = time.monotonic() + 3 * START_SECONDS, b""
+        """The demo itself gives up when it makes no progress; this limit is for one that hangs."""
+        end, text = time.monotonic() + 2 * SLOWDOWN_MAX * START_SECONDS, b""
         while b'{"ready":true' not in text or not text.endswith(b"\n"):
             readable, _, _ = select.select([self.process.stdout], [], [],
                                            max(0, end - time.monotonic()))

@@ -17,8 +17,9 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::chrono::seconds start_max = 30s;
-/// Every arc moves over the delayed links.
-constexpr std::chrono::seconds placement_max = 120s;
+/// Every arc moves over the delayed links, which takes minutes on a busy machine. So only the time
+/// in which no arc completes is limited.
+constexpr std::chrono::seconds placement_stall_max = 120s;
 constexpr std::chrono::seconds end_max = 10s;
 constexpr std::chrono::milliseconds look_interval = 50ms;
 constexpr std::chrono::milliseconds idle_interval = 1s;
@@ -58,24 +59,30 @@ std::vector<std::string> unreachable_members(const std::string& cluster_json) {
   return names;
 }
 
-enum class BucketPlacement : std::uint8_t { unknown, first_region, changing, placed };
+struct BucketPlacement {
+  enum class Stage : std::uint8_t { unknown, first_region, changing, placed };
+
+  Stage stage = Stage::unknown;
+  unsigned arcs_done = 0;  ///< While it is changing.
+};
 
 BucketPlacement placement_at(const DemoState& state, const DemoState::Member& member,
                              const std::string& path) {
+  using Stage = BucketPlacement::Stage;
   const std::optional<std::string> body = body_of(state, member, path);
-  if (!body) return BucketPlacement::unknown;
-  if (body->empty()) return BucketPlacement::placed;  // without a token it is left as it is
+  if (!body) return {Stage::unknown};
+  if (body->empty()) return {Stage::placed};  // without a token it is left as it is
   const auto all = nlohmann::json::parse(*body, nullptr, false);
-  if (!all.is_object() || !all.contains("defaults")) return BucketPlacement::unknown;
+  if (!all.is_object() || !all.contains("defaults")) return {Stage::unknown};
   const nlohmann::json& bucket = all["defaults"];
-  if (bucket.contains("change") && !bucket["change"].is_null()) return BucketPlacement::changing;
+  if (bucket.contains("change") && bucket["change"].is_object())
+    return {Stage::changing, bucket["change"].value("arcs_done", 0U)};
   // The regions that a user has set in an earlier run are kept. So are those of a directory whose
   // feature level has no default regions: its bucket `cities` names them.
   const bool is_older = std::ranges::any_of(all["buckets"], [](const nlohmann::json& other) {
     return !other.value("regions", "").empty();
   });
-  return is_older || !bucket.value("regions", "").empty() ? BucketPlacement::placed
-                                                          : BucketPlacement::first_region;
+  return {is_older || !bucket.value("regions", "").empty() ? Stage::placed : Stage::first_region};
 }
 
 }  // namespace
@@ -123,14 +130,20 @@ Status Supervisor::use_all_regions() {
   request.fields.emplace_back("Content-Type", "application/json");
   request.body = properties_for_all_regions(settings_);
   std::string failure = "see the logs in " + dir_;
-  const auto deadline = std::chrono::steady_clock::now() + placement_max;
+  unsigned arcs_done = 0;
+  auto deadline = std::chrono::steady_clock::now() + placement_stall_max;
   while (std::chrono::steady_clock::now() < deadline) {
     const auto pending = std::ranges::find_if(state_.members, [&](const DemoState::Member& member) {
       return member.pid != 0 &&
-             placement_at(state_, member, request.target) != BucketPlacement::placed;
+             placement_at(state_, member, request.target).stage != BucketPlacement::Stage::placed;
     });
     if (pending == state_.members.end()) return {};
-    if (placement_at(state_, *pending, request.target) == BucketPlacement::first_region) {
+    const BucketPlacement placement = placement_at(state_, *pending, request.target);
+    if (placement.arcs_done > arcs_done) {
+      arcs_done = placement.arcs_done;
+      deadline = std::chrono::steady_clock::now() + placement_stall_max;
+    }
+    if (placement.stage == BucketPlacement::Stage::first_region) {
       const auto response = call_member(state_, *pending, request);
       if (!response) failure = response.error().message;
       if (response && response->status >= 400) failure = response->body;
@@ -139,8 +152,8 @@ Status Supervisor::use_all_regions() {
       return Error{ErrorCode::closed, "stopped before all nodes were ready"};
   }
   return Error{ErrorCode::timeout,
-               fmt::format("the defaults did not get all regions within {} s: {}",
-                           placement_max.count(), failure)};
+               fmt::format("adding all regions to the defaults made no progress for {} s: {}",
+                           placement_stall_max.count(), failure)};
 }
 
 Status Supervisor::enable_autopilot() {

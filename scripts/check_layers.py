@@ -55,7 +55,7 @@ LAYERS["src/server"] = Layer(CORE + ("net",) + DATABASE + ("src/client", "src/no
                              ("toml++/", "nlohmann/", "spdlog/", "fmt/", "gperftools/") + ASIO)
 LAYERS["src/cli"] = Layer(
     CORE + ("net",) + DATABASE + ("src/client", "src/backup", "src/node", "src/server"),
-    ("CLI/", "nlohmann/", "fmt/", "ouro/sdk/", "boost/unordered/") + ASIO)
+    ("CLI/", "nlohmann/", "fmt/", "ouro/sdk/", "boost/unordered/") + ASIO, ((r"export_folder", ("openssl/evp.h",)),))
 
 
 def in_order(*folders):

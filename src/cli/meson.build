@@ -114,7 +114,7 @@ cli_units = {
 cli_libraries = []
 foreach name, sources : cli_units
   cli_libraries += static_library(name, sources,
-    dependencies: [server, backup, client, net, import_formats, json, cli11, fmt, zlib],
+    dependencies: [server, backup, client, net, import_formats, json, cli11, fmt, libcrypto, zlib],
     override_options: light_optimization + no_unity.get(name, large_units))
 endforeach
 cli = declare_dependency(link_with: cli_libraries, dependencies: [server, backup, client, net, import_formats])

@@ -135,6 +135,7 @@ TEST_CASE("the files of an export are in its folder, and add up to its summary")
   CHECK((listed && listed->at(0).path == "data/a.json.gz"));
   CHECK(fails_with(files(R"({"itemCount":1,"dataFileS3Key":"a"})"), "the summary's is 2"));
   CHECK(fails_with(files("\n{\"itemCount\":-1}"), "line 2: itemCount"));
+  CHECK(fails_with(files(R"({"itemCount":2,"md5Checksum":"AAAA"})"), "line 1: md5Checksum"));
 }
 
 TEST_CASE("imported items are checked against the keys of the table and its indexes") {

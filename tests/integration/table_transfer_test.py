@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """`ouro import --table` and `ouro export --table`."""
+import base64
 import gzip
+import hashlib
 import json
 import pathlib
 import tempfile
@@ -37,7 +39,7 @@ class Transfer(DynamoDBTest):
     def load(self, *words, **more):
         return self.ouro("import", "--table", self.target.name, *words, **more)
 
-    def aws_export(self, *parts):
+    def aws_export(self, *parts, checksums=True):
         """Returns the folder with the data files."""
         export = self.folder / "AWSDynamoDB" / "01700000000000-0a1b2c3d"
         (export / "data").mkdir(parents=True)
@@ -45,9 +47,13 @@ class Transfer(DynamoDBTest):
         (export / "manifest-summary.json").write_text(json.dumps(summary))
         with open(export / "manifest-files.json", "w") as manifest:
             for number, part in enumerate(parts):
-                (export / f"data/{number}.json.gz").write_bytes(gzip.compress(lines(part)))
+                data = gzip.compress(lines(part), compresslevel=0)  # so that a file takes several reads
+                (export / f"data/{number}.json.gz").write_bytes(data)
                 key = f"prefix/AWSDynamoDB/{export.name}/data/{number}.json.gz"
-                print(json.dumps({"itemCount": len(part), "dataFileS3Key": key}), file=manifest)
+                entry = {"itemCount": len(part), "dataFileS3Key": key}
+                if checksums:
+                    entry["md5Checksum"] = base64.b64encode(hashlib.md5(data).digest()).decode()
+                print(json.dumps(entry), file=manifest)
         return export / "data"
 
     def test_an_aws_export_goes_in_and_comes_out_unchanged(self):
@@ -62,7 +68,7 @@ class Transfer(DynamoDBTest):
                 self.assertCountEqual([json.loads(line)["Item"] for line in file], numbered(range(1100)) + [EVERY_TYPE])
 
     def test_an_incomplete_export_is_reported(self):
-        second = self.aws_export(numbered([1]), numbered([2, 3])) / "1.json.gz"
+        second = self.aws_export(numbered([1]), numbered([2, 3]), checksums=False) / "1.json.gz"
         whole = second.read_bytes()
         second.unlink()
         self.assertIn("1.json.gz is missing", self.load(self.folder, code=1))
@@ -71,6 +77,15 @@ class Transfer(DynamoDBTest):
         self.assertRegex(self.load(self.folder, code=1), r"1\.json\.gz: line 3: .*truncated")
         second.write_bytes(gzip.compress(lines(numbered([2]))))
         self.assertIn("the manifest lists 2", self.load(self.folder, code=1))
+
+    def test_nothing_is_imported_if_a_file_does_not_match_its_checksum(self):
+        second = self.aws_export(numbered([1]), numbered([2])) / "1.json.gz"
+        for damaged in (second.read_bytes().replace(b'"2"', b'"3"'), b"", gzip.compress(lines(numbered([3])))):
+            second.write_bytes(damaged)
+            for flags in ([], ["--dry-run"]):
+                self.assertRegex(self.load(self.folder, *flags, code=1), r"1\.json\.gz is corrupt.*md5Checksum")
+        self.assertEqual(items(self.target.scan), [])
+        self.assertIn("imported 1 item", self.load(second))
 
     def test_errors_name_their_line_and_the_last_line_of_a_key_wins(self):
         text = lines([{"id": {"S": "a"}}, {"id": {"N": "1"}}, {"id": {"S": "a"}, "v": {"N": "2"}}]) + b"{oops\n"

@@ -1,10 +1,16 @@
 #include "cli/tables/export_folder.hpp"
 
+#include "base/base64.hpp"
+#include "base/check.hpp"
 #include "cli/interchange/files.hpp"
+#include "cli/progress.hpp"
 
 #include <fmt/format.h>
+#include <openssl/evp.h>
 
+#include <array>
 #include <filesystem>
+#include <memory>
 #include <utility>
 
 namespace ouro::cli {
@@ -48,6 +54,28 @@ Result<std::vector<ExportDataFile>> files_of_export(const std::filesystem::path&
   return files;
 }
 
+/// In base64.
+Result<std::string> md5_of_file(const std::string& path) {
+  const Result<ByteSource> source = open_input_file(path);
+  if (!source) return source.error();
+  const std::shared_ptr<EVP_MD> md5(EVP_MD_fetch(nullptr, "MD5", "-fips"), EVP_MD_free);
+  const std::shared_ptr<EVP_MD_CTX> context(EVP_MD_CTX_new(), EVP_MD_CTX_free);
+  if (!md5 || !context || EVP_DigestInit_ex(context.get(), md5.get(), nullptr) != 1)
+    return Error{ErrorCode::io,
+                 "cannot verify the export, because OpenSSL is configured without MD5; import its "
+                 "data files one by one"};
+  for (;;) {
+    const Result<std::string> piece = (*source)();
+    if (!piece) return piece.error();
+    if (piece->empty()) break;
+    check(EVP_DigestUpdate(context.get(), piece->data(), piece->size()) == 1);
+  }
+  std::array<char, 16> digest{};
+  auto* const output = reinterpret_cast<unsigned char*>(digest.data());
+  check(EVP_DigestFinal_ex(context.get(), output, nullptr) == 1);
+  return encode_base64({digest.data(), digest.size()}, Base64::standard);
+}
+
 }  // namespace
 
 Result<TextInput> open_export_text(const std::string& path) {
@@ -73,6 +101,23 @@ Result<std::vector<ExportDataFile>> find_data_files(const std::string& path) try
 } catch (const std::filesystem::filesystem_error& error) {
   return Error{ErrorCode::io,
                fmt::format("cannot read {}: {}", error.path1().string(), error.code().message())};
+}
+
+Status verify_data_files(const std::vector<ExportDataFile>& files) {
+  Progress progress("verifying files", files.size());
+  std::uint64_t verified = 0;
+  for (const ExportDataFile& file : files) {
+    progress.set(verified++);
+    if (file.md5.empty()) continue;
+    const Result<std::string> md5 = md5_of_file(file.path);
+    if (!md5) return md5.error();
+    if (*md5 != file.md5)
+      return Error{ErrorCode::corruption,
+                   fmt::format("{} is corrupt or was changed: its MD5 is {}, but the manifest's "
+                               "md5Checksum is {}; download it again",
+                               file.path, *md5, file.md5)};
+  }
+  return {};
 }
 
 }  // namespace ouro::cli

@@ -1,5 +1,6 @@
 #include "cli/tables/export_format.hpp"
 
+#include "base/base64.hpp"
 #include "base/text.hpp"
 #include "cli/interchange/record.hpp"
 #include "dynamodb/keys.hpp"
@@ -23,6 +24,14 @@ Result<std::uint64_t> manifest_item_count(const InputObject& object) {
   const auto count = parse_integer<std::uint64_t>(manifest_text(object, "itemCount"));
   if (!count) return line_error(object.line, "itemCount is missing or not a whole number");
   return *count;
+}
+
+Result<std::string> manifest_md5(const InputObject& object) {
+  constexpr std::size_t md5_size = 16;
+  std::string text = manifest_text(object, "md5Checksum");
+  const Result<std::string> digest = decode_base64(text, Base64::standard);
+  if (text.empty() || (digest && digest->size() == md5_size)) return text;
+  return line_error(object.line, "md5Checksum is not an MD5 digest in base64");
 }
 
 /// `owner` is the table or one of its indexes.
@@ -65,12 +74,14 @@ Result<std::vector<ExportDataFile>> read_files_manifest(TextInput& input, std::u
     if (!entry) return entry.error();
     const Result<std::uint64_t> count = manifest_item_count(*entry);
     if (!count) return count.error();
+    const Result<std::string> md5 = manifest_md5(*entry);
+    if (!md5) return md5.error();
     const std::string key = manifest_text(*entry, "dataFileS3Key");
     const std::string name = key.substr(key.rfind('/') + 1);
     if (name.empty()) return line_error(entry->line, "dataFileS3Key names no file");
     if (files.size() == export_data_files_max)
       return line_error(entry->line, fmt::format("more than {} files", export_data_files_max));
-    files.push_back({"data/" + name, *count});
+    files.push_back({"data/" + name, *count, *md5});
     listed += *count;
   }
   if (listed == total) return files;

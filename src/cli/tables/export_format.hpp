@@ -18,6 +18,7 @@ namespace ouro::cli {
 struct ExportDataFile {
   std::string path{};
   std::optional<std::uint64_t> items{};  ///< According to the manifest.
+  std::string md5{};  ///< Of the compressed file, in base64; empty if the manifest has none.
 };
 
 /// The number of items in manifest-summary.json. Fails unless it is a full export in DynamoDB JSON.

@@ -156,6 +156,11 @@ int import_table(const Reach& reach, const TableImportOptions& options) {
     return report_table_failure(table.error(),
                                 "create the table first: an export holds only items");
   if (!table) return report_table_failure(table.error());
+  if (const Status verified = verify_data_files(*files); !verified) {
+    say_error(escaped(verified.error().message), "");
+    say("nothing was imported");
+    return failed;
+  }
 
   std::uint64_t total = 0;
   for (const ExportDataFile& file : *files) total += file.items.value_or(0);

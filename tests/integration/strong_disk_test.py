@@ -152,13 +152,19 @@ class StrongDiskTest(unittest.TestCase):
         change_long_keys("delete")  # more than a follower may take from the reserve
         self.assertEqual(node.ask("DELETE", "/v1/buckets/s").status, 204)
 
-    def test_deletes_free_a_full_disk_although_old_values_are_kept(self):
-        server, disk = self.start_on_small_disk("--memtable-mib", "16")
-        node, keys = server.node, [f"k{number}" for number in range(60)]
+    def fill_and_keep_old_values(self, node):
+        """Writes 15 MB to a new bucket, and returns the keys."""
+        keys = [f"k{number}" for number in range(60)]
         self.assertEqual(node.ask("PUT", "/v1/buckets/s", '{"conflict":"strong","shards":1}').status, 201)
         for key in keys:
             wait_until(lambda: node.put(key, os.urandom(250_000), bucket="s").status < 300, 60, "a write")
         self.assertEqual(node.ask("PATCH", "/v1/buckets/s", '{"history":3600,"old_values":true}').status, 200)
+        return keys
+
+    def test_deletes_free_a_full_disk_although_old_values_are_kept(self):
+        server, disk = self.start_on_small_disk("--memtable-mib", "16")
+        node = server.node
+        keys = self.fill_and_keep_old_values(node)
         watch = "/v1/watch/s?feed=longpoll&timeout=200&old=1&since="
         cursor = node.ask("GET", watch + "now").json()["cursor"]
         while True:  # until the node has freed what it can without deletes
@@ -173,11 +179,8 @@ class StrongDiskTest(unittest.TestCase):
 
     def test_old_values_that_exceed_the_free_space_do_not_stall_a_delete(self):
         server, disk = self.start_on_small_disk("--memtable-mib", "4")
-        node, keys = server.node, [f"k{number}" for number in range(60)]
-        self.assertEqual(node.ask("PUT", "/v1/buckets/s", '{"conflict":"strong","shards":1}').status, 201)
-        for key in keys:
-            wait_until(lambda: node.put(key, os.urandom(250_000), bucket="s").status < 300, 60, "a write")
-        self.assertEqual(node.ask("PATCH", "/v1/buckets/s", '{"history":3600,"old_values":true}').status, 200)
+        node = server.node
+        keys = self.fill_and_keep_old_values(node)
         wait_until(lambda: is_idle(disk), 60, "compactions end")
         with open(disk / "filler", "wb") as filler:
             os.posix_fallocate(filler.fileno(), 0, shutil.disk_usage(disk).free - (26 << 20))

@@ -1,8 +1,6 @@
 // Random runs of `ouro bucket convert` on a bucket that is in use, while the command and the nodes
 // fail.
-#include "backup/http_cluster.hpp"
 #include "backup/operations/convert.hpp"
-#include "client/sdk/transport.hpp"
 #include "kv/coordinator/together.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"
@@ -40,9 +38,8 @@ class Conversions {
         cluster_(seed, layout_for(seed)),
         faults_(cluster_, seed),
         transport_(cluster_),
-        api_(backup::make_http_cluster(
-            [this](const sdk::Request& request) { return send_for_command(request); },
-            [] { return false; })) {
+        api_(command_cluster(
+            [this](RestRequest sent) { return send_for_command(std::move(sent)); })) {
     environment_.on_wait = [this] { cluster_.scheduler().run_for(1s); };
     await_health();
     nlohmann::json properties{{"type", counts_ ? "counter" : "value"}, {"w", 1}};
@@ -149,8 +146,7 @@ class Conversions {
   }
 
   RestResponse ask(RestRequest request) {
-    auto sending = transport_.send(only_node_.value_or(random_.next()), std::move(request));
-    return sim::run(cluster_.scheduler(), sim::outside, std::move(sending), 2min).value();
+    return transport_.ask(only_node_.value_or(random_.next()), std::move(request));
   }
 
   nlohmann::json must(const RestRequest& request) {
@@ -191,20 +187,18 @@ class Conversions {
     return backup::convert_bucket(*api_, environment_, {"b", changes, 1});
   }
 
-  Result<client::Answer> send_for_command(const sdk::Request& request) {
+  Result<client::Answer> send_for_command(RestRequest request) {
     const bool is_step = request.target.starts_with("/v1/backup/conversions/") &&
                          request.target.find("remember") == std::string::npos;
     dead_ = dead_ || (steps_left_ == 0 && (is_step || random_.one_in(8)));
     if (dead_) return backup::interruption();
-    RestRequest sent(request.method, request.target, request.body);
-    sent.fields = request.headers;
-    sent.timeout = 70s;
-    if (steps_left_ == unlimited) return command_answer(ask(std::move(sent)));
+    request.timeout = 70s;
+    if (steps_left_ == unlimited) return command_answer(ask(std::move(request)));
     if (is_step) --steps_left_;
     const bool disturbed = random_.one_in(is_step ? 6 : 60);
     // The request goes on without its client, and may overlap its own repetition.
-    if (disturbed) sent.timeout = std::chrono::milliseconds(1 + random_.below(30));
-    const RestResponse response = ask(std::move(sent));
+    if (disturbed) request.timeout = std::chrono::milliseconds(1 + random_.below(30));
+    const RestResponse response = ask(std::move(request));
     if (disturbed) disturb(any_node());
     return command_answer(response);
   }

@@ -1,12 +1,9 @@
 // Random runs of `ouro backup follow` while nodes fail, clocks jump, shards split and logs are
 // lost.
-#include "backup/http_cluster.hpp"
 #include "backup/log/follower.hpp"
 #include "backup/log/log_catalog.hpp"
 #include "backup/log/point_in_time.hpp"
-#include "client/sdk/transport.hpp"
 #include "runtime/coroutine.hpp"
-#include "sim/run.hpp"
 #include "tests/backup/fake_destination.hpp"
 #include "tests/node/command_answer.hpp"
 #include "tests/node/restore_faults.hpp"
@@ -34,9 +31,8 @@ class FollowedRun {
         cluster_(seed, {.nodes = 3}),
         faults_(cluster_, seed),
         transport_(cluster_),
-        api_(backup::make_http_cluster(
-            [this](const sdk::Request& request) { return send_for_command(request); },
-            [] { return false; })) {
+        api_(command_cluster(
+            [this](RestRequest sent) { return send_for_command(std::move(sent)); })) {
     environment_.on_wait = [this] { cluster_.scheduler().run_for(1s); };
     environment_.clock_behind = environment_.true_time() - cluster_.clock().wall();
     await_health();
@@ -233,8 +229,7 @@ class FollowedRun {
 
   RestResponse ask(RestRequest request) {
     request.timeout = 70s;
-    auto sending = transport_.send(random_.next(), std::move(request));
-    return sim::run(cluster_.scheduler(), sim::outside, std::move(sending), 2min).value();
+    return transport_.ask(random_.next(), std::move(request));
   }
 
   RestResponse must(const RestRequest& request) {
@@ -244,10 +239,8 @@ class FollowedRun {
     return response;
   }
 
-  Result<client::Answer> send_for_command(const sdk::Request& request) {
-    RestRequest sent(request.method, request.target, request.body);
-    sent.fields = request.headers;
-    return command_answer(ask(std::move(sent)));
+  Result<client::Answer> send_for_command(RestRequest request) {
+    return command_answer(ask(std::move(request)));
   }
 
   SeededRandom random_;

@@ -1,6 +1,4 @@
 // Random runs of `ouro backup restore`: into a rebuilt cluster, and over buckets that are in use.
-#include "backup/http_cluster.hpp"
-#include "client/sdk/transport.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/run.hpp"
 #include "tests/backup/fakes.hpp"
@@ -37,9 +35,8 @@ class Rebuild {
         cluster_(seed, {.nodes = 3 + static_cast<unsigned>(seed % 3), .loops = 1 + seed / 3 % 2}),
         faults_(cluster_, seed),
         transport_(cluster_),
-        api_(backup::make_http_cluster(
-            [this](const sdk::Request& request) { return send_for_command(request); },
-            [] { return false; })) {
+        api_(command_cluster(
+            [this](RestRequest sent) { return send_for_command(std::move(sent)); })) {
     environment_.on_wait = [this] { cluster_.scheduler().run_for(1s); };
     await_health();
     must({"PUT", "/v1/buckets/plain", R"({"watch":true})"});
@@ -107,11 +104,9 @@ class Rebuild {
     cluster_.scheduler().run_for(3s);
   }
 
-  RestResponse ask(std::uint64_t node, RestRequest request) {
-    auto sending = transport_.send(node, std::move(request));
-    return sim::run(cluster_.scheduler(), sim::outside, std::move(sending), 2min).value();
+  RestResponse ask(RestRequest request) {
+    return transport_.ask(random_.next(), std::move(request));
   }
-  RestResponse ask(RestRequest request) { return ask(random_.next(), std::move(request)); }
 
   RestResponse must(const RestRequest& request) {
     RestResponse response = ask(request);
@@ -222,21 +217,19 @@ class Rebuild {
   }
 
   /// The command is dead once `requests_left_` is 0. The node may crash during the request.
-  Result<client::Answer> send_for_command(const sdk::Request& request) {
+  Result<client::Answer> send_for_command(RestRequest request) {
     if (requests_left_ == 0) return backup::interruption();
     --requests_left_;
     cluster_.scheduler().run_for(std::chrono::milliseconds(random_.below(40)));
-    RestRequest sent(request.method, request.target, request.body);
-    sent.fields = request.headers;
-    sent.timeout = 40s;
-    if (crashes_ && request.method != "GET" && random_.one_in(12)) return crash_during(sent);
-    return command_answer(ask(command_node_, std::move(sent)));
+    request.timeout = 40s;
+    if (crashes_ && request.method != "GET" && random_.one_in(12)) return crash_during(request);
+    return command_answer(transport_.ask(command_node_, std::move(request)));
   }
 
   Error crash_during(RestRequest request) {
     const NodeId node = cluster_.nodes()[command_node_ % cluster_.nodes().size()];
     request.timeout = std::chrono::milliseconds(1 + random_.below(60));
-    ask(command_node_++, std::move(request));
+    transport_.ask(command_node_++, std::move(request));
     cluster_.kill(node);
     cluster_.start(node);
     await_health();

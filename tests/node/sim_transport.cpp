@@ -96,6 +96,12 @@ void SimTransport::await(const Running& running) {
   check(cluster_.wait(std::chrono::hours(1), [&running] { return running->has_value(); }));
 }
 
+consistency::RestResponse SimTransport::ask(std::uint64_t node, consistency::RestRequest request) {
+  constexpr Duration limit = std::chrono::minutes(2);
+  auto sending = send(node, std::move(request));
+  return sim::run(cluster_.scheduler(), sim::outside, std::move(sending), limit).value();
+}
+
 void SimTransport::complete(Task<void> task) {
   check(sim::run(cluster_.scheduler(), sim::outside, std::move(task), std::chrono::hours(1)));
 }

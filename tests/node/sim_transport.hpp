@@ -21,6 +21,8 @@ class SimTransport final : public consistency::Transport {
   Task<void> delay(Duration time) override;
   Duration elapsed() const override { return cluster_.clock().now().time_since_epoch(); }
 
+  /// Runs the simulation until send() has ended, which must take less than two minutes.
+  consistency::RestResponse ask(std::uint64_t node, consistency::RestRequest request);
   /// Runs the simulation until `task` has ended, which must take less than an hour.
   void complete(Task<void> task);
   /// Has a value once its task has ended.

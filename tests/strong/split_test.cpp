@@ -84,13 +84,18 @@ TEST_CASE("a late batch changes nothing in the child", "[split]") {
   CHECK(bucket.read(bucket.key(1)) == "new");
 }
 
-TEST_CASE("a prepared transaction delays the cutover, and the gate opens meanwhile", "[split]") {
-  Growing bucket(2);
-  const std::string held = bucket.key(3, 0, 4), other = bucket.key(3, 1, 4);
+/// A committed transaction that writes "b" to `held` stays prepared in shard 1 of 2.
+void grow_while_prepared(Growing& bucket, const std::string& held) {
   bucket.delays = requests_to<ResolveCall>(1);
   REQUIRE(state_of(bucket.start(txn_of({put_op(bucket.key(2, 0, 4), "a"), put_op(held, "b")}))) ==
           "ok");
   bucket.grow();
+}
+
+TEST_CASE("a prepared transaction delays the cutover, and the gate opens meanwhile", "[split]") {
+  Growing bucket(2);
+  const std::string held = bucket.key(3, 0, 4), other = bucket.key(3, 1, 4);
+  grow_while_prepared(bucket, held);
   bucket.advance(100ms);
   CHECK(bucket.read(other) == "no_leader");
   CHECK(bucket.read(bucket.key(1, 0, 4)) == "absent");
@@ -132,10 +137,7 @@ TEST_CASE("the gate lengthens until overlapping holds end within it", "[split]")
 TEST_CASE("a stuck transaction closes the gate once, and the split is reported", "[split]") {
   Growing bucket(2);
   const std::string held = bucket.key(3, 0, 4), other = bucket.key(3, 1, 4);
-  bucket.delays = requests_to<ResolveCall>(1);
-  REQUIRE(state_of(bucket.start(txn_of({put_op(bucket.key(2, 0, 4), "a"), put_op(held, "b")}))) ==
-          "ok");
-  bucket.grow();
+  grow_while_prepared(bucket, held);
   bucket.advance(1s);
   CHECK(!bucket.leader(1).machine()->is_split_stalled());
   for (int step = 0; step < 240; ++step) {

@@ -7,7 +7,7 @@ spec:
   resources:
     requests: {storage: 200Gi}
 ---
-# Takes an encrypted backup every night and keeps seven. It prunes only after a backup has succeeded.
+# Takes an encrypted backup every night and keeps a week's. It prunes only after a backup has succeeded.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -76,6 +76,8 @@ spec:
                 - prune
                 - /backups/ouro
                 - --keep=7
+                # The follower's base backups count too, and must not displace the nightly ones.
+                - --keep-within=6d
                 - --node=https://ouro.$(POD_NAMESPACE).svc:7070
                 - --ca-file=/etc/ouro/backup/ca.crt
                 - --token-file=/etc/ouro/backup/backup.token

@@ -40,13 +40,14 @@ spec:
             - backup
             - follow
             - /backups/ouro
-            - --node=https://ouro.$(POD_NAMESPACE).svc:7070
-            - --ca-file=/etc/ouro/backup/ca.crt
-            - --token-file=/etc/ouro/backup/backup.token
             - --key-file=/etc/ouro/backup/backup.key
           env:
             - name: POD_NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            # As variables, these also apply to a restore with `kubectl exec`.
+            - {name: OURO_NODE, value: "https://ouro.$(POD_NAMESPACE).svc:7070"}
+            - {name: OURO_CA_FILE, value: /etc/ouro/backup/ca.crt}
+            - {name: OURO_TOKEN_FILE, value: /etc/ouro/backup/backup.token}
           resources:
             requests: {cpu: 500m, memory: 512Mi}
           securityContext:
@@ -56,8 +57,12 @@ spec:
           volumeMounts:
             - {name: backups, mountPath: /backups}
             - {name: credentials, mountPath: /etc/ouro/backup, readOnly: true}
+            - {name: scratch, mountPath: /tmp}
       volumes:
         - name: backups
           persistentVolumeClaim: {claimName: ouro-backups}
         - name: credentials
           secret: {secretName: ouro-backup, defaultMode: 288}  # 0440
+        # A restore to a point in time keeps the changed keys here.
+        - name: scratch
+          emptyDir: {}

@@ -79,6 +79,11 @@ def persistent_volume(group):
     return volume
 
 
+def expand(text, variables):
+    """Replaces each $(NAME), as the kubelet does in arguments and variables."""
+    return re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], text)
+
+
 def issue_certificate(attributes, pod, authority):
     """The files that cert-manager's csi-driver provides, with a new RSA key."""
     variables = {"POD_NAME": pod["metadata.name"], "POD_NAMESPACE": pod["metadata.namespace"]}
@@ -140,6 +145,11 @@ class Manifests(unittest.TestCase):
             (term,) = pod["spec"]["affinity"]["podAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
             self.assertEqual(matches(term["labelSelector"]["matchLabels"]), [True, True])
 
+    def test_the_backup_job_has_the_retention_of_the_systemd_service(self):
+        pod = manifests()["CronJob", "ouro-backup"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]
+        options = " ".join(word.replace("=", " ") for word in pod["containers"][0]["args"] if word.startswith("--keep"))
+        self.assertIn(f"\nRETENTION={options}\n", (sandbox.CHECKOUT / "deploy/systemd/backup.env").read_text())
+
     def test_the_pods_have_the_files_of_the_manuals_recipe_for_service_accounts(self):
         manual = (sandbox.CHECKOUT / "docs/operating/identity.md").read_text()
         recipe = tomllib.loads(re.search("# Kubernetes\n.*?```toml\n(.*?)```", manual, re.S)[1])
@@ -197,25 +207,31 @@ class Pods(unittest.TestCase):
             attributes = volume["csi"]["volumeAttributes"]
             issuer = manifests()["Issuer", attributes["csi.cert-manager.io/issuer-name"]]
             return issue_certificate(attributes, pod, self.secrets[issuer["spec"]["ca"]["secretName"]])
+        if "emptyDir" in volume:
+            directory = sandbox.new_directory("empty")
+            directory.chmod(0o777)
+            return directory
         claim = volume["persistentVolumeClaim"]["claimName"]
         if claim not in self.claims:
             self.claims[claim] = persistent_volume(group)
         return self.claims[claim]
 
-    def commands(self, name, spec, host, zone=""):
-        """The command lines of a pod's containers, in the order in which they start."""
+    def containers(self, name, spec, host, zone=""):
+        """A pod's containers with their arguments, in the order in which they start."""
         pod = {"metadata.name": name, "metadata.namespace": self.namespace,
                "metadata.labels['topology.kubernetes.io/zone']": zone}
         context = spec["securityContext"]
         volumes = {volume["name"]: self.volume(volume, pod, context["fsGroup"]) for volume in spec["volumes"]}
         for container in spec.get("initContainers", []) + spec["containers"]:
-            variables = {each["name"]: pod[each["valueFrom"]["fieldRef"]["fieldPath"]]
-                         for each in container.get("env", [])}
+            variables = {}
+            for each in container.get("env", []):
+                variables[each["name"]] = (expand(each["value"], variables) if "value" in each
+                                           else pod[each["valueFrom"]["fieldRef"]["fieldPath"]])
             mounts = [(volumes[mount["name"]], mount["mountPath"], mount.get("readOnly", False))
                       for mount in container["volumeMounts"]]
-            arguments = [re.sub(r"\$\((\w+)\)", lambda match: variables[match[1]], word) for word in container["args"]]
+            arguments = [expand(word, variables) for word in container["args"]]
             user = f"{context['runAsUser']}:{context['runAsGroup']}"
-            yield Container(host, mounts, {**SERVICE_LINKS, **variables}, user).command(arguments)
+            yield Container(host, mounts, {**SERVICE_LINKS, **variables}, user), arguments
 
     def start(self, ordinal):
         """Creates a pod of the StatefulSet. As in Kubernetes, it gets a new address and a new key."""
@@ -224,8 +240,8 @@ class Pods(unittest.TestCase):
         spec["volumes"] = spec["volumes"] + [
             {"name": claim["metadata"]["name"], "persistentVolumeClaim": {"claimName": name}}
             for claim in self.nodes["spec"]["volumeClaimTemplates"]]
-        (command,) = self.commands(name, spec, host, zone=f"zone-{ordinal}")
-        self.pods[name] = host, sandbox.Process(command)
+        [(container, arguments)] = self.containers(name, spec, host, zone=f"zone-{ordinal}")
+        self.pods[name] = host, sandbox.Process(container.command(arguments))
         peers = f"{self.nodes['spec']['serviceName']}.{self.namespace}.svc"
         self.switch.publish((record, host) for pod, (host, _) in self.pods.items()
                             for record in (f"{pod}.{peers}", peers, f"ouro.{self.namespace}.svc"))
@@ -254,28 +270,37 @@ class Pods(unittest.TestCase):
         status = json.loads(self.ouro("cluster status --json"))
         return sorted((member["name"], member["zone"], member["status"]) for member in status["members"])
 
-    def back_up(self):
+    def backup_job(self):
         spec = manifests()["CronJob", "ouro-backup"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]
-        for command in self.commands("ouro-backup", spec, self.switch.connect(next(self.addresses))):
-            run(*command)
+        return self.containers("ouro-backup", spec, self.switch.connect(next(self.addresses)))
+
+    def back_up(self):
+        for container, arguments in self.backup_job():
+            container.run(arguments)
+
+    def restore(self, *options):
+        """Restores in a copy of the job's first container, because only pods can mount the volume."""
+        container, arguments = next(self.backup_job())
+        container.run(["backup", "restore", *arguments[2:], *options])
 
     def check_follower(self):
-        """It runs beside the nightly job, and saves a later write."""
-        self.ouro("bucket set towns history=1h")
+        """It runs beside the nightly job, and saves a later write, which a command in its pod restores."""
+        self.ouro("bucket set orders history=1h")
         spec = manifests()["Deployment", "ouro-follower"]["spec"]["template"]["spec"]
-        (command,) = self.commands("ouro-follower", spec, self.switch.connect(next(self.addresses)))
-        follower = sandbox.Process(command)
+        [(container, arguments)] = self.containers("ouro-follower", spec, self.switch.connect(next(self.addresses)))
+        follower = sandbox.Process(container.command(arguments))
         self.addCleanup(follower.stop)
         sandbox.wait_until(lambda: "took base backup" in follower.output(), follower.output)
         self.back_up()
-        self.ouro("put towns tavira PT")
+        self.ouro("put orders ann pears")
         written_us = (time.time() + 5) * 1e6  # a read that ends after this began after the write
         destination = f"{self.claims['ouro-backups']}/ouro --key-file ouro-security/backup.key"
         sandbox.wait_until(lambda: any(each["to_us"] > written_us for each in json.loads(
             self.ouro(f"backup list {destination} --json")).get("intervals", [])), follower.output)
+        (documented,) = sandbox.code_blocks("../reference/continuous-backup.md", "Running it as a service")
+        container.run(entrypoint=["sh", "-c", documented.split(" exec deployment/ouro-follower -- ")[1]])
+        self.assertEqual(self.ouro("get orders-restored ann").strip(), "pears")
         self.assertEqual(follower.stop(), 0, follower.output())
-        self.ouro(f"backup restore {destination} --at latest --bucket towns --as followed")
-        self.assertEqual(self.ouro("get followed tavira").strip(), "PT")
 
     def test_a_cluster_is_founded_backed_up_restarted_and_repaired(self):
         before, after = sandbox.code_blocks("containers.md", "Kubernetes")
@@ -293,8 +318,7 @@ class Pods(unittest.TestCase):
         self.ouro("put cities faro PT")
 
         self.back_up()
-        self.ouro(f"backup restore {self.claims['ouro-backups']}/ouro --key-file ouro-security/backup.key"
-                  " --bucket cities --as restored")
+        self.restore("--bucket=cities", "--as=restored")
         self.assertEqual(self.ouro("get restored faro").strip(), "PT")
         self.check_follower()
 

@@ -146,8 +146,11 @@ class Package(unittest.TestCase):
         follower = sandbox.Process(root.command(command, **options))
         self.addCleanup(follower.stop)
         sandbox.wait_until(lambda: "took base backup" in follower.output(), follower.output)
-        done = run_backup_service(root)
-        self.assertEqual(done.returncode, 0, done.stderr)
+        for _ in range(7):
+            done = run_backup_service(root)
+            self.assertEqual(done.returncode, 0, done.stderr)
+        # Many backups on one day must not shorten the restorable time.
+        self.assertIn("000001-", root.shell("ouro backup list /var/backups/ouro").stdout)
         root.shell("ouro put cities faro PT")
         restore = "ouro backup restore /var/backups/ouro --at latest --bucket cities --as old --yes; ouro get old faro"
         sandbox.wait_until(lambda: root.shell(restore, check=False, **options).stdout.strip().endswith("PT"),

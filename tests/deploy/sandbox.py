@@ -46,7 +46,7 @@ def new_directory(name):
 
 
 def code_blocks(page, heading):
-    """The code blocks of one section of a page in docs/operating."""
+    """The code blocks of one section of a page, whose path is relative to docs/operating."""
     text = (CHECKOUT / "docs/operating" / page).read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return re.findall(r"^```\n(.*?)^```$", text, re.M | re.S)
 

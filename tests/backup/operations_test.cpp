@@ -56,6 +56,19 @@ TEST_CASE("the next backup reuses unchanged chunks and rewrites a damaged one") 
   CHECK(third->chunks_reused >= 14);
 }
 
+TEST_CASE("an intact chunk under the name of another is damage") {
+  BackupWorld world;
+  REQUIRE(world.create().has_value());
+  const auto names = world.store.names("chunks/");
+  world.store.objects[names.front()] = world.store.objects[names.back()];
+  CHECK(world.problems().find(names.front() + " is damaged") != std::string::npos);
+  const auto restored = world.restore();
+  REQUIRE(restored.has_value());
+  CHECK(restored->problems.size() == 1);
+  REQUIRE(world.create().has_value());
+  CHECK(world.problems().empty());
+}
+
 TEST_CASE("a non-empty bucket is replaced only on request, and only by an intact backup") {
   BackupWorld world;
   REQUIRE(world.create().has_value());

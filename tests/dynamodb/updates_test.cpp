@@ -66,8 +66,22 @@ TEST_CASE("invalid updates are rejected with their reason") {
        "Item size to update"}};
   for (const auto& [text, values, reason] : cases)
     CHECK(part_of(updated(R"({"l":[],"n":1})", text, values), reason) == reason);
-  CHECK(!check_update(*expression("Update", "REMOVE a, p.x")->update, {{"p"}}));
-  CHECK(check_update(*expression("Update", "SET a.p = p")->update, {{"p"}}));
+}
+
+TEST_CASE("an update may read the key attributes, but change neither") {
+  const KeySchema schema{{"p"}, KeyAttribute{"s"}};
+  CHECK(!check_update(*expression("Update", "REMOVE a, p.x")->update, schema));
+  CHECK(!check_update(*expression("Update", "SET s = a")->update, schema));
+  CHECK(check_update(*expression("Update", "SET a.p = p, a.s = s")->update, schema));
+}
+
+TEST_CASE("a small update can fill an item to its size limit, but not beyond") {
+  const Update update = *expression("Update", "SET b = :0", R"("x")")->update;
+  const auto fits = [&update](std::size_t size) {
+    return apply_update(update, {{"a", {Type::string, std::string(size, 'x')}}}).has_value();
+  };
+  CHECK(fits(item_size_max - 3));  // the two names and the new value take a byte each
+  CHECK(!fits(item_size_max - 2));
 }
 
 TEST_CASE("an update reports what it wrote, wherever the elements end up") {

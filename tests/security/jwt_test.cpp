@@ -45,10 +45,12 @@ class Signer {
   }
 
   /// `more` are further claims, each followed by a comma. They replace the usual ones.
-  std::string token(const std::string& more = {}, std::string header = {}) const {
+  std::string token(const std::string& more = {}, std::string header = {},
+                    const std::string& expiry = "1e11") const {
     if (header.empty()) header = R"({"alg":"EdDSA","kid":")" + id_ + "\"}";
     std::string text =
-        url64(header) + "." + url64(R"({"iss":"i","aud":"a","sub":"u",)" + more + R"("exp":1e11})");
+        url64(header) + "." +
+        url64(R"({"iss":"i","aud":"a","sub":"u",)" + more + R"("exp":)" + expiry + "}");
     std::string signature(64, '\0');
     std::size_t size = signature.size();
     const std::shared_ptr<EVP_MD_CTX> context(EVP_MD_CTX_new(), EVP_MD_CTX_free);
@@ -344,6 +346,37 @@ TEST_CASE("the cache of JWTs is bounded, and keeps those that are in use") {
     if (i % 100 == 0) CHECK(issuer.verify(used).jwt == first.jwt);
   }
   CHECK(issuer.verifier.cached() <= 2 * JwtVerifier::generation_bytes_max / 6700);
+}
+
+TEST_CASE("a cached JWT expires") {
+  Issuer issuer;
+  issuer.pass(1s);
+  const std::string token =
+      issuer.first.token("", "", std::to_string(issuer.clock.wall() / 1'000'000 + 10));
+  const JwtVerdict first = issuer.verify(token);
+  REQUIRE(first.jwt != nullptr);
+  issuer.pass(8s);
+  CHECK(issuer.verify(token).jwt == first.jwt);
+  issuer.pass(2s);
+  CHECK(issuer.verify(token).jwt == nullptr);
+  CHECK(issuer.verifier.verify_again(*first.jwt, issuer.clock).jwt == nullptr);
+}
+
+TEST_CASE("withdrawing a key rejects its JWTs in both generations of the cache") {
+  Issuer issuer;
+  issuer.pass(1s);
+  const std::string padding(5000, 'x');
+  std::vector<std::string> tokens;
+  for (std::size_t bytes = 0; bytes <= JwtVerifier::generation_bytes_max;
+       bytes += tokens.back().size()) {
+    tokens.push_back(issuer.first.token(R"("jti":")" + padding + std::to_string(bytes) + "\","));
+    REQUIRE(issuer.verify(tokens.back()).jwt != nullptr);
+  }
+  REQUIRE(issuer.verifier.cached() == tokens.size());
+  issuer.served = key_set(issuer.second.jwk());
+  issuer.pass(61s);
+  CHECK(issuer.verify(tokens.front()).jwt == nullptr);
+  CHECK(issuer.verify(tokens.back()).jwt == nullptr);
 }
 
 TEST_CASE("a key set keeps its usable keys, and is an error if it has only others") {

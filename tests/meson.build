@@ -32,13 +32,14 @@ subdir('client')
 subdir('backup')
 subdir('server')
 subdir('cli')
+subdir('layers')
 subdir('parsers')
 subdir('fuzz')
 
 # The layers under test are optimised. The tests themselves are, lightly, only where they compute much.
 computing_suites = ['cluster', 'engine', 'fuzz', 'indexes', 'many', 'node', 'raft', 'ring', 'scenarios', 'shards']
 # With some integration tests, these are the suite `core`, which scripts/test runs by default.
-core_suites = ['base', 'engine', 'raft', 'ring']
+core_suites = ['base', 'engine', 'layers', 'raft', 'ring']
 core_units = []
 foreach name, suite : suites
   optimization = name in computing_suites ? light_optimization : ['optimization=0']

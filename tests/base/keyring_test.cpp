@@ -30,7 +30,8 @@ TEST_CASE("a message opens only with its own key, nonce and associated data", "[
     return ok ? copy.substr(0, size - Aead::tag_size) : "rejected";
   };
   CHECK(opened(other, 7, "head", sealed.size()) == "rejected");
-  CHECK(opened(aead, 8, "head", sealed.size()) == "rejected");
+  for (unsigned bit = 0; bit < 64; ++bit)
+    CHECK(opened(aead, 7 ^ (std::uint64_t{1} << bit), "head", sealed.size()) == "rejected");
   CHECK(opened(aead, 7, "tail", sealed.size()) == "rejected");
   CHECK(opened(aead, 7, "head", sealed.size() - 1) == "rejected");
   CHECK(opened(aead, 7, "head", 3) == "rejected");

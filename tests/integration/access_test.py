@@ -103,6 +103,9 @@ class Roles(Users, ClusterTest):
                 self.assertLess(client.put("t1/k", b"v", bucket="shared").status, 300)
                 for key in ("t2/there", "t2/absent"):
                     self.assert_problem(client.get(key, bucket="shared"), 403, "forbidden")
+            secret = token["token"].split("_")[2]
+            mistyped = self.as_user(token["token"].replace(secret, secret[::-1]))
+            self.assert_problem(mistyped.get("t1/k", bucket="shared"), 401, "unauthenticated")
             self.assertEqual(len(self.expect(200, clients[0].ask("GET", "/v1/ring")).json()["nodes"]), 3)
             self.assertNotIn("token", self.expect(200, self.admin.ask("GET", f"/v1/auth/tokens/{token['id']}")).json())
             revoked = self.expect(200, self.admin.ask("DELETE", f"/v1/auth/tokens/{token['id']}"))

@@ -127,6 +127,10 @@ exclusive_tests = [
 
 # Single cases of the other tests that are in the suite `core`.
 core_cases = {
+  'access': 'Roles.test_a_token_works_on_every_node_at_once_until_it_is_revoked',
+  'continuous_backup': 'ContinuousBackup.test_every_kind_of_bucket_returns_to_a_time_and_regains_its_missing_keys',
+  'delete_prefix': 'DeletePrefix.test_every_kind_of_bucket_loses_the_prefix_and_nothing_else',
+  'process': 'Volumes.test_group_and_other_permissions_are_removed_at_every_start',
   'readme': 'Readme.test_the_readme_and_the_tutorial_do_what_they_show',
   'regions': 'TwoRegions.test_both_regions_serve_during_a_cut_and_after_a_restart_and_then_converge',
 }

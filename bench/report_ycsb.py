@@ -23,7 +23,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument("--records", type=int, help=f"({DATA_PER_CACHE} times the cache)")
     group.add_argument("--seconds", type=float, help="of a round (2 times the scale)")
     group.add_argument("--shards", type=int, default=1, help="of the strong bucket (1)")
-    group.add_argument("--rate", type=float, default=0, help="of the sustained run (70%% of each server's peak)")
+    group.add_argument("--rate", type=float, default=0, help="of the sustained run (70%% of the sustained peak)")
 
 
 def records_for(memory_mib: int) -> int:
@@ -47,7 +47,7 @@ def seconds_max(result: Result) -> float:
     """Enough for servers that manage 500 operations a second, or the given rate."""
     options = result.options
     rounds = len(WORKLOADS) * (result.rounds + 1) * (options["seconds"] + 60)
-    return len(SERVERS) * (rounds + 5 * options["keys"] / min(options["rate"] or 500, 500))
+    return len(SERVERS) * (rounds + 9 * options["keys"] / min(options["rate"] or 500, 500))
 
 
 def keep_earlier(result: Result, earlier: Result) -> None:

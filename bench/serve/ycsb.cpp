@@ -77,14 +77,16 @@ class YcsbRun {
   Status sustained(const std::string& directory) {
     client::Workload workload(*client::mix_named("a"), settings_.keys, ++seed_);
     std::uint64_t updates = 0;
+    const std::uint64_t end = 2 * settings_.keys;
     const auto next = [&]() -> std::optional<Operation> {
+      if (updates == end) return std::nullopt;
       Operation operation = workload.next();
       if (operation.action == Action::update) operation.key = updates++ % settings_.keys;
       return operation;
     };
     const Result<double> rate = sustained_rate(next);
     if (!rate) return rate.error();
-    const std::uint64_t end = updates + 2 * settings_.keys;
+    updates = 0;
     const double scheduled_seconds = 4 * static_cast<double>(settings_.keys) / *rate;
     client::LoadOptions options = options_for(2 * scheduled_seconds);
     options.rate = *rate;
@@ -94,8 +96,7 @@ class YcsbRun {
       add("sustained/series", interval(earlier, now, directory));
       earlier = now;
     };
-    Result<Figures> figures =
-        measure(options, [&] { return updates < end ? next() : std::nullopt; });
+    Result<Figures> figures = measure(options, next);
     if (!figures) return figures.error();
     (*figures)["rate"] = *rate;
     (*figures)["failed"] += static_cast<double>(end - updates);
@@ -116,12 +117,16 @@ class YcsbRun {
     return operation;
   }
 
+  /// The peak is the mean rate of all of `next` in a closed loop. A shorter run would end before
+  /// the merges that it causes.
   Result<double> sustained_rate(const client::OperationSource& next) {
     constexpr double share_of_peak = 0.7;
+    constexpr double slowest_rate = 500;
     if (settings_.rate > 0) return settings_.rate;
-    const double time = 5 * settings_.seconds;
+    const double time = 4 * static_cast<double>(settings_.keys) / slowest_rate;
     const Result<Figures> peak = measure(options_for(time), for_seconds(time, next));
     if (!peak) return peak.error();
+    report("peak", *peak);
     return share_of_peak * peak->at("ops_per_s");
   }
 

@@ -226,13 +226,18 @@ Status DbImpl::recover(ManifestState& state, const std::vector<std::uint64_t>* l
 
 void DbImpl::discard(const std::string& path) {
   // What cannot be removed is removed by the next open.
-  if (closing_.load()) {
-    static_cast<void>(config_.files.remove(path));
-    return;
-  }
+  const auto remove = [this, path] { static_cast<void>(config_.files.remove(path)); };
+  if (closing_.load()) return remove();
   // Removing a large file takes long, and a reader may be the last one to let go of it.
-  config_.post(config_.lanes.flush,
-               [this, path] { static_cast<void>(config_.files.remove(path)); });
+  config_.post(config_.lanes.flush, [this, remove] {
+    // One merge can free hundreds of files. A flush waits for them only if it needs their space.
+    const bool delays_flush =
+        state_.waiting_memtables() > 0 && !space_.full() && !errors_.blocked();
+    if (delays_flush)
+      config_.post(*config_.lanes.compaction.front(), remove);
+    else
+      remove();
+  });
 }
 
 // Reading.

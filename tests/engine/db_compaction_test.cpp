@@ -86,6 +86,28 @@ TEST_CASE("a starved idle lane does not hold up compaction once level 0 grows", 
   idle.drop_all();
 }
 
+TEST_CASE("a flush does not wait for the deletion of merged files", "[engine]") {
+  Lively f;
+  f.add_run(1);
+  f.add_run(2);
+  f.flush.run_all();
+  f.run_lanes();
+  unsigned deleted = 0;
+  f.files.fail_when([&deleted](sim::Operation operation, const std::string& path) {
+    if (operation == sim::Operation::remove && path.ends_with(".sst")) ++deleted;
+    return std::optional<ErrorCode>();
+  });
+  Batch batch;
+  batch.put(0, "large", std::string(f.options.memtable_bytes, 'v'));
+  REQUIRE(f.db->commit_sync(std::move(batch), Durability::disk));
+  const std::uint64_t flushes = f.db->stats().flushes;
+  while (f.db->stats().flushes == flushes) REQUIRE(f.flush.run_one());
+  CHECK(deleted == 0);
+  f.run_lanes();
+  CHECK(deleted == 2);
+  f.files.fail_when({});
+}
+
 TEST_CASE("one lane compacts while it keeps up, all when level 0 grows", "[engine]") {
   Lively f;
   f.add_run(1);

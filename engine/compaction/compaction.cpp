@@ -27,8 +27,8 @@ bool contains(const std::vector<std::uint64_t>& sorted, std::uint64_t number) {
 }
 
 /// Smaller files are rewritten with their neighbours, lest they become many.
-bool large_enough(const TableReader& file, const Options& options) {
-  return file.meta().size >= options.table_file_bytes / 4;
+bool large_enough(const TableReader& file, std::uint64_t file_bytes) {
+  return file.meta().size >= file_bytes / 4;
 }
 
 /// Where value files hold most of the data, merges are cheap, and only they reveal the garbage in
@@ -172,6 +172,10 @@ Status CompactionJob::prepare() {
   return {};
 }
 
+std::uint64_t CompactionJob::file_bytes() const {
+  return output_file_bytes(shape_of(*version_, plan_.table), store_.options);
+}
+
 /// The file stays as it is, in the output level from now on.
 void CompactionJob::set_aside(std::size_t level, std::size_t file) {
   const FileMeta& meta = inputs_[level][file]->meta();
@@ -188,6 +192,7 @@ void CompactionJob::set_aside(std::size_t level, std::size_t file) {
 // Files that overlap no other input, by what the manifest knows of them. One with removes is
 // rewritten unless it is in its place: they may have nothing left to hide.
 void CompactionJob::set_aside_lonely() {
+  const std::uint64_t full_size = file_bytes();
   std::vector<std::pair<const FileMeta*, bool>> by_key;  // and whether it overlaps another
   for (const auto& level : inputs_)
     for (const TableFile& file : level) by_key.emplace_back(&file->meta(), false);
@@ -206,7 +211,7 @@ void CompactionJob::set_aside_lonely() {
                      [&, wanted = meta](const auto& each) { return &each->meta() == wanted; });
     const bool in_place = (*file)->meta().level == plan_.output_level;
     if (plan_.move_only ||
-        (large_enough(**file, store_.options) && (in_place || (*file)->removes() == 0)))
+        (large_enough(**file, full_size) && (in_place || (*file)->removes() == 0)))
       set_aside(meta->level, static_cast<std::size_t>(file - level.begin()));
   }
 }
@@ -214,9 +219,10 @@ void CompactionJob::set_aside_lonely() {
 // Files of the output level in whose range no other input has a key: the middle of a queue that is
 // filled at one end and trimmed at the other.
 Status CompactionJob::set_aside_untouched() {
+  const std::uint64_t full_size = file_bytes();
   auto& files = inputs_[plan_.output_level];
   for (std::size_t i = files.size(); i-- > 0;) {
-    if (!large_enough(*files[i], store_.options)) continue;
+    if (!large_enough(*files[i], full_size)) continue;
     const auto touched = is_touched(*files[i]);
     if (!touched) return touched.error();
     if (!*touched) set_aside(plan_.output_level, i);
@@ -271,7 +277,7 @@ void CompactionJob::begin(Part& part) {
   TableJob::Plan job;
   job.table = plan_.table;
   job.level = plan_.output_level;
-  job.file_bytes = writes_one_file() ? 0 : store_.options.table_file_bytes;
+  job.file_bytes = writes_one_file() ? 0 : file_bytes();
   job.cuts = cuts_;
   job.begin = part.begin;
   job.end = part.end;

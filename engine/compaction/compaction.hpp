@@ -94,6 +94,7 @@ class CompactionJob {
 
   /// A run of level 0 is a single file.
   bool writes_one_file() const noexcept { return plan_.in_place || plan_.output_level == 0; }
+  std::uint64_t file_bytes() const;
   void set_aside(std::size_t level, std::size_t file);
   void set_aside_lonely();
   Status set_aside_untouched();

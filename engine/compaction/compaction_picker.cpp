@@ -15,6 +15,10 @@ constexpr unsigned last_place = level_count - 1;
 constexpr double fanout_min = 1.6;
 /// Level 1 is within its limit while it is at most this many times as large as level 0.
 constexpr std::uint64_t level1_ratio = 3;
+/// A table of up to this many times batch_bytes() is merged whole. Pieces would double its writes.
+constexpr std::uint64_t small_table_batches = 4;
+/// A medium table is cut into about this many files, and a level is pushed down in so many pieces.
+constexpr std::uint64_t medium_table_files = 64, medium_table_pieces = 5;
 
 /// The nominal size of level 0 when it is due.
 std::uint64_t batch_bytes(const Options& options) {
@@ -25,6 +29,21 @@ std::uint64_t batch_bytes(const Options& options) {
 std::uint64_t bytes_of(Files files) {
   std::uint64_t bytes = 0;
   for (const ShapeFile& file : files) bytes += file.meta->size;
+  return bytes;
+}
+
+/// The size of the table if it is *medium*: not small, but one merge within merge_bytes_max() could
+/// copy most of it, which would double its space. Merges do not copy value files.
+std::optional<std::uint64_t> medium_size(const TableShape& shape, const Options& options) {
+  std::uint64_t bytes = 0, with_values = 0;
+  for (const Files level : shape)
+    for (const ShapeFile& file : level) {
+      bytes += file.meta->size;
+      with_values += size_with_values(*file.meta);
+      if (merge_bytes_max(options) <= with_values / 2) return std::nullopt;
+    }
+  if (bytes <= small_table_batches * batch_bytes(options)) return std::nullopt;
+  if (bytes <= with_values / 2) return std::nullopt;
   return bytes;
 }
 
@@ -169,8 +188,10 @@ LevelBytes level_limits(std::uint64_t last_bytes, const Options& options) {
 }
 
 /// The most that a merge of level 0 reads by choice.
-std::uint64_t width_limit(const LevelBytes& bytes, const Options& options) {
-  return std::min(options.merge_width * bytes[0], merge_bytes_max(options));
+std::uint64_t width_limit(const TableShape& shape, const Options& options) {
+  const auto medium = medium_size(shape, options);
+  return std::min(options.merge_width * bytes_of(shape[0]),
+                  medium ? *medium / 2 : merge_bytes_max(options));
 }
 
 /// How much level 0 brings, and the levels from 1 to `through` that it takes along.
@@ -186,7 +207,7 @@ bool reaches_last(const TableShape& shape, const LevelBytes& bytes, const Option
   for (unsigned level = 0; level < last; ++level) above += bytes[level];
   const std::uint64_t below = bytes[last];
   if (last == 0) return true;
-  if (above + below > width_limit(bytes, options)) return false;
+  if (above + below > width_limit(shape, options)) return false;
   return above >= below / options.level_ratio ||
          std::any_of(shape[0].begin(), shape[0].end(), is_dense);
 }
@@ -194,7 +215,7 @@ bool reaches_last(const TableShape& shape, const LevelBytes& bytes, const Option
 Reach reach(const TableShape& shape, const LevelBytes& bytes, const Options& options) {
   const unsigned last = last_level(shape);
   if (reaches_last(shape, bytes, options)) return {last, last_place};
-  const std::uint64_t limit = width_limit(bytes, options);
+  const std::uint64_t limit = width_limit(shape, options);
   std::uint64_t taken = bytes[0];
   Reach result;
   for (unsigned level = next_filled(shape, 0); level <= last;
@@ -248,7 +269,9 @@ Excess largest_excess(const TableShape& shape, const LevelBytes& bytes, const Op
     above += bytes[level];
     if (!shape[level].empty()) largest.level = level;
   }
-  largest.score = static_cast<double>(above) * options.level_ratio /
+  // In a medium table one merge can copy all of these runs, so they get a smaller share.
+  const unsigned ratio = options.level_ratio + (medium_size(shape, options) ? 1 : 0);
+  largest.score = static_cast<double>(above) * ratio /
                   static_cast<double>(std::max<std::uint64_t>(bytes[last], 1));
   if (first_free(shape) < level_count) return largest;
   const LevelBytes limits = level_limits(bytes[last], options);
@@ -275,11 +298,12 @@ CompactionPlan drain(const TableShape& shape, const LevelBytes& bytes, const Opt
   unsigned level = excess.level;
   // Merging two smaller runs below frees a level, into which this one moves without a rewrite.
   if (level + 2 < first_free(shape) && bytes[level + 1] + bytes[level + 2] < bytes[level]) ++level;
+  const auto medium = medium_size(shape, options);
+  const std::uint64_t piece = medium ? *medium / medium_table_pieces : merge_bytes_max(options) / 2;
   // Several files at once, because the files at both ends of the overlap are partly rewritten in
   // vain.
-  const Files files =
-      cheapest(shape[level], shape[next_filled(shape, level)],
-               std::min(batch_bytes(options), bytes[level] / 2), merge_bytes_max(options) / 2);
+  const Files files = cheapest(shape[level], shape[next_filled(shape, level)],
+                               std::min(batch_bytes(options), bytes[level] / 2), piece);
   return push_down(shape, options, files, excess.score);
 }
 
@@ -360,6 +384,14 @@ std::optional<CompactionPlan> pick_feasible(const TableShape& shape, const Optio
 std::uint64_t merge_bytes_max(const Options& options) {
   return std::uint64_t{options.merge_width} * std::max(options.level0_runs_max, 1u) *
          std::max(options.memtable_bytes, options.table_file_bytes);
+}
+
+std::uint64_t output_file_bytes(const TableShape& shape, const Options& options) {
+  const auto medium = medium_size(shape, options);
+  if (!medium || options.table_file_bytes <= options.memtable_bytes)
+    return options.table_file_bytes;
+  return std::clamp<std::uint64_t>(*medium / medium_table_files, options.memtable_bytes,
+                                   options.table_file_bytes);
 }
 
 bool is_dense(const ShapeFile& file) {

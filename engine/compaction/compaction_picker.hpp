@@ -56,6 +56,10 @@ CompactionPlan rewrite_plan(const FileMeta& file);
 /// The most that a picked merge reads, unless level 0 or two single files are larger than that.
 std::uint64_t merge_bytes_max(const Options& options);
 
+/// The size at which a merge cuts its output. Below Options::table_file_bytes if the table would
+/// otherwise have too few files to be merged in pieces.
+std::uint64_t output_file_bytes(const TableShape& shape, const Options& options);
+
 /// True if at least half of the entries are removes: scans would step over them for nothing.
 bool is_dense(const ShapeFile& file);
 

@@ -42,6 +42,31 @@ TEST_CASE("overwrites stay within 1.75 times the live data, also during compacti
   CHECK(t.matches_model());
 }
 
+TEST_CASE("a table of 80 memtables without value files stays within 1.75 times its merged size",
+          "[collection]") {
+  Options options = value_options();
+  options.level0_runs_max = Options().level0_runs_max;
+  options.level0_runs_stop = Options().level0_runs_stop;
+  options.tables[0].split = [](std::string_view, std::string_view) {
+    return std::optional<ValueSplit>();
+  };
+  SECTION("memtables as large as files") {}
+  SECTION("memtables much smaller than files") { options.table_file_bytes = 1 << 20; }
+  constexpr std::uint64_t keys = 2400;
+  ValueFixture t(options);
+  t.fill(keys, 1000);
+  double peak = 0;
+  for (std::uint64_t i = 0; i < keys; ++i) {
+    const std::string key = t.key(t.random.below(keys));
+    REQUIRE(t.db.put(0, key, t.model[key] = t.noise(1000)));
+    while (t.db.lane.run_one()) peak = std::max(peak, t.space_ratio());
+  }
+  REQUIRE(t.db->compact_sync());
+  t.db.lane.run_all();
+  CHECK(peak <= 1.75 * t.space_ratio());
+  CHECK(t.matches_model());
+}
+
 TEST_CASE("a merge copies the worst files, up to an eighth of the values or four full files",
           "[values][collection]") {
   const auto relocated = [](std::uint64_t files) {

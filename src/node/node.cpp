@@ -74,7 +74,8 @@ class Node::Impl {
         failed_(std::move(failed)),
         reader_(*storage_.data, *storage_.read_lanes),
         hint_reader_(*storage_.data, *storage_.read_lanes, *storage_.transfer_lane),
-        supervisor_(world_.control(), storage_, config_),
+        supervisor_(world_.control(), storage_, config_,
+                    [this] { return strong_->loops().trim_logs(); }),
         directory_monitor_({world_.control(), world_.files(), *storage_.scrub_lane,
                             [this](Error why) { fail(std::move(why)); }}),
         nursery_(world.control().executor(), world.control().clock()) {

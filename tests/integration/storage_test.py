@@ -7,7 +7,7 @@ import resource
 import tempfile
 import unittest
 
-from cluster import Process, run_ouro, wait_until
+from cluster import ClusterTest, Process, run_ouro, wait_until
 
 
 class StorageTest(unittest.TestCase):
@@ -80,6 +80,44 @@ class StorageTest(unittest.TestCase):
         self.server.start()
         for number, value in written.items():
             self.assertEqual(self.node.get(number).body, value)
+
+
+class Erasure(ClusterTest):
+    def compact(self, *names):
+        done = run_ouro("node", "compact", *names, "--node", f"127.0.0.1:{self.cluster.node('n1').port}")
+        self.assertEqual(done.returncode, 0, done)
+
+    def is_on_disk(self, value):
+        for path in pathlib.Path(self.temporary).rglob("strong/*"):
+            with contextlib.suppress(FileNotFoundError):
+                if value[100:132] in path.read_bytes():
+                    return True
+        return False
+
+    def test_node_compact_erases_deleted_values_from_raft_logs_once_no_member_needs_them(self):
+        node = self.cluster.node("n1")
+        self.assertEqual(node.ask("PUT", "/v1/buckets/s", json.dumps({"conflict": "strong", "shards": 1})).status, 201)
+        values = {"small": os.urandom(200), "large": os.urandom(5000), "kept": os.urandom(200)}
+        wait_until(lambda: node.put("first", "v", bucket="s").status < 300, 30, "the bucket serves")
+        self.cluster.kill("n3")
+        for key, value in values.items():
+            wait_until(lambda: node.put(key, value, bucket="s").status < 300, 30, "the shard has a leader")
+        kept = values.pop("kept")
+        for key in values:
+            self.assertEqual(node.delete(key, "s").status, 204)
+        self.compact("n1")
+        self.compact("n2")
+        self.assertTrue(all(map(self.is_on_disk, values.values())))
+
+        def is_erased():
+            self.compact()
+            return not any(map(self.is_on_disk, values.values()))
+
+        self.cluster.start_node("n3")
+        wait_until(is_erased, 30, "no file has a deleted value", interval=1)
+        self.cluster.kill_all()
+        self.cluster.start()
+        wait_until(lambda: self.cluster.node("n3").get("kept", "s").body == kept, 30, "the shard serves again")
 
 
 if __name__ == "__main__":

@@ -26,6 +26,12 @@ Task<bool> discard_on_host(strong::Host& host, engine::Damage damage) {
   co_return host.replicas().discard(damage);
 }
 
+Task<bool> trim_logs_of(strong::Host& host) {
+  bool all = true;
+  for (const auto& [id, replica] : host.replicas().running()) all = replica->trim_log() && all;
+  co_return all;
+}
+
 Task<bool> has_handed_over(strong::Host& host) { co_return host.retire(); }
 
 }  // namespace
@@ -130,14 +136,21 @@ void StrongLoops::repair(const std::vector<std::string>& keys) {
   on_each_host([keys](strong::Host& host) { host.replicas().repair(keys); });
 }
 
+Task<bool> StrongLoops::holds_on_each_host(Task<bool> (*condition)(strong::Host&)) {
+  bool all = true;
+  for (const auto& host : hosts_) {
+    Task<bool> asking = on_executor(host->loop().executor(), condition(*host));
+    const bool holds = co_await std::move(asking);
+    all = all && holds;
+  }
+  co_return all;
+}
+
+Task<bool> StrongLoops::trim_logs() { return holds_on_each_host(trim_logs_of); }
+
 Task<void> StrongLoops::retire(Clock& clock, Instant deadline) {
   while (true) {
-    bool all = true;
-    for (const auto& host : hosts_) {
-      Task<bool> retiring = on_executor(host->loop().executor(), has_handed_over(*host));
-      const bool done = co_await std::move(retiring);
-      all = all && done;
-    }
+    const bool all = co_await holds_on_each_host(has_handed_over);
     if (all || clock.now() >= deadline) co_return;
     co_await sleep_until(clock, clock.now() + hand_over_poll);
   }

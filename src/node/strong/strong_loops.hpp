@@ -78,6 +78,8 @@ class StrongLoops {
   Task<bool> discard(engine::Damage damage);
   /// See strong::ReplicaSet::repair().
   void repair(const std::vector<std::string>& keys);
+  /// See strong::Replica::trim_log().
+  Task<bool> trim_logs();
   /// Hands the leaderships over, and waits for that until `deadline` on `clock`.
   Task<void> retire(Clock& clock, Instant deadline);
   Task<void> close();
@@ -86,6 +88,7 @@ class StrongLoops {
  private:
   struct PerLoop;
   void on_each_host(const std::function<void(strong::Host&)>& action);
+  Task<bool> holds_on_each_host(Task<bool> (*condition)(strong::Host&));
 
   std::vector<std::unique_ptr<strong::Host>> hosts_;
   std::vector<std::unique_ptr<PerLoop>> loops_;

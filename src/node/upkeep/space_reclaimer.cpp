@@ -17,13 +17,15 @@ namespace {
 constexpr Duration reclaim_tick = std::chrono::seconds(1);
 /// Spreads the random reads of sampling over time.
 constexpr Duration pause_between_files = std::chrono::milliseconds(20);
+constexpr Duration log_trim_time = std::chrono::seconds(2);
+constexpr Duration log_trim_poll = std::chrono::milliseconds(100);
 
 }  // namespace
 
 SpaceReclaimer::SpaceReclaimer(Parts parts)
     : Worker("space_reclaimer", parts.loop),
-      parts_(parts),
-      policy_(parts.memtable_bytes, parts.loop.clock().now()) {}
+      parts_(std::move(parts)),
+      policy_(parts_.memtable_bytes, parts_.loop.clock().now()) {}
 
 void SpaceReclaimer::compact(std::vector<engine::Db*> databases, std::string error) {
   if (manual_.running) return;
@@ -35,6 +37,7 @@ void SpaceReclaimer::compact(std::vector<engine::Db*> databases, std::string err
 Task<WorkerStep> SpaceReclaimer::step() {
   api::CompactionStatus progress;
   if (manual_.running) {
+    if (parts_.trim_logs) co_await trim_shard_logs();
     const ReclaimPass everything;
     for (engine::Db* const db : manual_databases_)
       if (!closing()) co_await run_pass(*db, everything, manual_);
@@ -51,6 +54,17 @@ Task<WorkerStep> SpaceReclaimer::step() {
   const Duration pause = manual_.running ? Duration() : reclaim_tick;
   if (!progress.error.empty()) co_return WorkerStep::failed(progress.error, pause);
   co_return WorkerStep::of(swept_status_, pause);
+}
+
+// The logs have copies of deleted values. That of a shard which is being written, or has a member
+// down, never becomes empty.
+Task<void> SpaceReclaimer::trim_shard_logs() {
+  const Instant deadline = parts_.loop.clock().now() + log_trim_time;
+  while (!closing() && parts_.loop.clock().now() < deadline) {
+    const bool trimmed = co_await parts_.trim_logs();
+    if (trimmed) co_return;
+    co_await rest(log_trim_poll);
+  }
 }
 
 Task<std::optional<ReclaimPass>> SpaceReclaimer::plan() {

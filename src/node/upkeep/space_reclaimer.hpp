@@ -9,6 +9,7 @@
 #include "runtime/world.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -26,6 +27,7 @@ class SpaceReclaimer final : public Worker {
     std::uint64_t memtable_bytes = 0;
     bool has_buckets = true;               ///< It is `data`, from which dropped buckets are swept.
     const engine::Db* neighbor = nullptr;  ///< On the same disk, which is full if either says so.
+    std::function<Task<bool>()> trim_logs{};  ///< See StrongLoops::trim_logs(). For compact().
   };
   explicit SpaceReclaimer(Parts parts);
 
@@ -37,6 +39,7 @@ class SpaceReclaimer final : public Worker {
 
  private:
   Task<WorkerStep> step() override;
+  Task<void> trim_shard_logs();
   Task<std::optional<ReclaimPass>> plan();
   Task<void> run_pass(engine::Db& db, ReclaimPass pass, api::CompactionStatus& progress);
 

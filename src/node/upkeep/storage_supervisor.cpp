@@ -58,15 +58,19 @@ void log_change(const api::StorageIssue& before, const api::StorageIssue& now, c
 
 }  // namespace
 
-StorageSupervisor::StorageSupervisor(Loop& loop, const Storage& storage, const NodeConfig& config)
+StorageSupervisor::StorageSupervisor(Loop& loop, const Storage& storage, const NodeConfig& config,
+                                     std::function<Task<bool>()> trim_logs)
     : Worker("storage_supervisor", loop),
       loop_(loop),
       storage_(storage),
       directory_(config.directory),
       repair_waits_(config.repair_waits),
       // The engine limits the memtable to an eighth of its memory.
-      reclaimer_({*storage.data, *storage.upkeep_lane, loop,
-                  std::min(config.memtable_bytes, config.memory_bytes / 8)}),
+      reclaimer_({.db = *storage.data,
+                  .lane = *storage.upkeep_lane,
+                  .loop = loop,
+                  .memtable_bytes = std::min(config.memtable_bytes, config.memory_bytes / 8),
+                  .trim_logs = std::move(trim_logs)}),
       encryption_(loop, storage, config) {
   api::StorageReport first;
   first.encryption = encryption_.status();

@@ -26,7 +26,9 @@ namespace ouro::node {
 /// writes, so start it before the first asynchronous commit.
 class StorageSupervisor final : public Worker {
  public:
-  StorageSupervisor(Loop& loop, const Storage& storage, const NodeConfig& config);
+  /// `trim_logs` is for the SpaceReclaimer, and is not called before start_upkeep().
+  StorageSupervisor(Loop& loop, const Storage& storage, const NodeConfig& config,
+                    std::function<Task<bool>()> trim_logs);
 
   /// Starts a DiskMonitor. Call once `control` has begun.
   void monitor(Control& control, NodeId self, std::function<void(Error)> exit,

@@ -250,17 +250,34 @@ void Replica::watch_for_rollback() {
   host_.parts.rolled_back();
 }
 
-// The rows are the snapshot. They are queued before the Ready that drops their entries, or with
-// it, and the engine keeps that order.
+bool Replica::is_log_pinned() const {
+  return std::ranges::any_of(pins_, [](const auto& pin) { return pin.second.in_memory; });
+}
+
 void Replica::compact() {
   const raft::Log& log = core_.log();
   if (log.bytes() < host_.log_share / 2 || applied_bytes_ < compacted_at_ + host_.log_share / 4)
     return;
-  if (std::ranges::any_of(pins_, [](const auto& pin) { return pin.second.in_memory; })) return;
+  if (is_log_pinned()) return;
   std::size_t kept = 0;
   for (raft::Index index = log.last();
        index >= log.first() && kept + raft::cost(log.at(index)) <= host_.log_share / 4; --index)
     kept += raft::cost(log.at(index));
+  compact_keeping(kept);
+}
+
+// Without a retained log, a member that is down would have to copy the whole shard.
+bool Replica::trim_log() {
+  if (stopped_ || !retains_log_) return true;
+  if (!is_log_pinned()) compact_keeping(0);
+  host_.request_turn(id_);
+  return position_.first >= core_.log().last() && writes_in_progress_ == 0;
+}
+
+// The rows are the snapshot. They are queued before the Ready that drops their entries, or with
+// it, and the engine keeps that order.
+void Replica::compact_keeping(std::size_t kept) {
+  const raft::Log& log = core_.log();
   // A follower that is not far behind is spared a stream.
   const std::size_t lag_max = host_.log_share + write_size_max;
   for (const auto& [node, progress] : core_.followers()) {

@@ -55,6 +55,9 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   void written(const Write& write);
   /// Takes the packets to send. Snapshots are not among them: they start streams.
   std::vector<raft::Packet> take_packets();
+  /// Begins to delete the applied entries that no member needs. Returns false while a later call
+  /// could delete more. The newest entry stays.
+  bool trim_log();
   /// It takes no further part. With a `problem`, that is reported until the node restarts.
   void stop(std::string problem = {});
 
@@ -121,7 +124,10 @@ class Replica final : public std::enable_shared_from_this<Replica> {
  private:
   void follow_role();
   void keep_row_counter();
+  bool is_log_pinned() const;
   void compact();
+  /// Leaves at least `kept` bytes of the log in memory.
+  void compact_keeping(std::size_t kept);
   void advise_retention();
   bool installs_snapshot() const;
   raft::Index keep_from() const;

@@ -324,4 +324,18 @@ TEST_CASE("a shard snapshot crosses a narrow link once, however long a chunk tak
   cluster.check_counters();
 }
 
+TEST_CASE("a shard keeps its leader while an entry takes seconds to arrive", "[narrow]") {
+  ShardCluster cluster(35);
+  REQUIRE(cluster.create(1).has_value());
+  REQUIRE(cluster.settle());
+  const NodeId leader = cluster.leader();
+  const auto terms = cluster.counters().terms;
+  for (const NodeId to : cluster.sim.serving())
+    cluster.sim.network().set_quality(leader, to, {.bytes_per_second = 300'000});
+  const SharedBytes value(std::string(900'000, 'v'));
+  CHECK(cluster.execute(leader, {Operation::Kind::put, "large", value}).has_value());
+  cluster.sim.scheduler().run_for(5s);
+  CHECK(cluster.counters().terms == terms);
+}
+
 }  // namespace ouro::strong::faults_test

@@ -32,6 +32,8 @@ constexpr Duration congested_round_trip = std::chrono::milliseconds(500);
 constexpr unsigned heartbeat_thinning = 3;
 static_assert(3 * heartbeat_thinning * shard_heartbeat_ticks <= shard_election_ticks);
 static_assert(3 * kv::BatchPacer::pause_max <= shard_election_ticks * host_tick);
+/// Behind so many bytes, a heartbeat might wait for longer than an election timeout.
+constexpr std::size_t bypass_bytes_min = std::size_t{256} << 10;
 constexpr unsigned ticks_per_report = 5;
 constexpr unsigned ticks_per_measurement = 20;
 // A message is cut at either limit.
@@ -156,6 +158,7 @@ void Host::start_ticking() {
 Task<void> Host::run() {
   Instant next = context_.now();
   for (unsigned ticks = 0; !context_.closing && replicas_.has_work(); ++ticks) {
+    bypassed_.clear();
     look_at_disk();
     if (context_.is_full()) evict_stale_replicas();
     for (const auto& [id, replica] : replicas_.running()) {
@@ -312,6 +315,7 @@ void Host::finish_write(const Status& outcome) {
 
 void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas, bool thin) {
   std::map<NodeId, OpenBundle> bundles;
+  std::map<NodeId, PacketBundle> bypasses;
   const auto flush = [this](NodeId to, OpenBundle& open) {
     open.bundle.declines = context_.declines;
     open.bundle.full = reports_full_;
@@ -331,19 +335,44 @@ void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas, b
       const RetentionAdvice retention = replica->retention_for(packet);
       open.bundle.packets.push_back({replica->id(), std::move(packet), replica->advice_for(to),
                                      retention, replica->is_incomplete()});
+      if (const ShardPacket& added = open.bundle.packets.back();
+          needs_bypass(added.id, added.packet))
+        bypasses[to].packets.push_back(added);
       if (open.bytes >= bundle_bytes_max || open.heads >= bundle_heads_max) flush(to, open);
     }
   for (auto& [to, open] : bundles)
     if (!open.shards.empty()) flush(to, open);
+  for (auto& [to, bundle] : bypasses) send_bypass(to, std::move(bundle));
+}
+
+// At most once a tick for each shard and peer, because reads cause heartbeats too.
+bool Host::needs_bypass(ShardId id, const raft::Packet& packet) {
+  if (packet.kind != raft::PacketKind::heartbeat &&
+      packet.kind != raft::PacketKind::heartbeat_answer)
+    return false;
+  return bytes_in_flight_[packet.to] >= bypass_bytes_min && bypassed_.emplace(packet.to, id).second;
+}
+
+// These are copies, because the foreground lane can be blocked too. Raft tolerates duplicates and
+// reordering, and the originals report a failure.
+void Host::send_bypass(NodeId to, PacketBundle bundle) {
+  bundle.declines = context_.declines;
+  bundle.full = reports_full_;
+  loop().peers().send(to, PeerLane::foreground, to_message(bundle),
+                      context_.now() + shard_election_ticks * host_tick,
+                      [](const Result<Message>&) {});
 }
 
 Task<void> Host::send(NodeId to, Message message, std::vector<ShardId> shards) {
   const Instant sent = context_.now();
+  const std::size_t bytes = message.attachment_size();
+  bytes_in_flight_[to] += bytes;
   auto call =
       call_bulk(loop().peers(), loop().clock(),
                 {to, PeerLane::consensus, bundle_idle_timeout, [this] { return context_.closing; }},
                 std::move(message));
   const Result<Message> reply = co_await std::move(call);
+  bytes_in_flight_[to] -= bytes;
   if (reply) set_membership(congested_peers_, to, context_.now() - sent > congested_round_trip);
   // After busy the earlier packets still arrive, and the follower reports the gap behind them.
   if (reply || reply.error().code == ErrorCode::busy) co_return;

@@ -67,6 +67,8 @@ class Host {
   void finish_write(const Status& outcome);
   void send_packets(const std::vector<std::shared_ptr<Replica>>& replicas, bool thin);
   Task<void> send(NodeId to, Message message, std::vector<ShardId> shards);
+  bool needs_bypass(ShardId id, const raft::Packet& packet);
+  void send_bypass(NodeId to, PacketBundle bundle);
   void publish_leaders(const std::vector<std::shared_ptr<Replica>>& replicas);
   void publish_report();
 
@@ -88,6 +90,8 @@ class Host {
   bool measuring_ = false;
   bool turn_posted_ = false;
   bool retiring_ = false;
+  std::map<NodeId, std::size_t> bytes_in_flight_;  // of entries, on the consensus lane
+  std::set<std::pair<NodeId, ShardId>> bypassed_;  // in this tick
 };
 
 }  // namespace ouro::strong

@@ -99,7 +99,7 @@ class Scene {
   }
 
   kv::RetainedHistory retained(const std::string& bucket) {
-    return run(cluster.repair_status(first)).history[kv::bucket_tag(bucket)];
+    return run(cluster.repair_status(first)).history[kv::bucket_hash(bucket)];
   }
   void pass(Duration time) { cluster.scheduler().run_for(time); }
   void wait_for_all() {
@@ -184,6 +184,20 @@ TEST_CASE("a node reports what it retains of each bucket") {
   CHECK(scene.retained("flooded").bytes <= 2000);
   CHECK(scene.retained("flooded").cut_short);
   CHECK(scene.retained("unwatched").bytes == 0);
+}
+
+TEST_CASE("a cursor outlasts a flood of writes to a bucket with the same tag") {
+  std::string twin;
+  for (int i = 0; kv::bucket_tag(twin) != kv::bucket_tag("quiet"); ++i)
+    twin = "b" + std::to_string(i);
+  Scene scene(1, 1);
+  const Mirror quiet = scene.watched("quiet");
+  const bool watched = GENERATE(false, true);
+  if (watched) scene.watched(twin);
+  scene.fill("quiet", 2);
+  scene.fill(twin, 200);
+  scene.pass(5s);
+  CHECK(scene.becomes_exact(quiet));
 }
 
 TEST_CASE("a cursor lasts for the history of its bucket") {

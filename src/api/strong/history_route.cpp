@@ -66,7 +66,7 @@ Task<HttpResponse> get_bucket_history(Call call) {
     kv::RepairStatus status;
     if (bucket.watch && call.services.repair != nullptr)
       status = co_await call.services.repair->status(false);
-    put_replica_log(document, status.history[kv::bucket_tag(call.name.bucket)],
+    put_replica_log(document, status.history[kv::bucket_hash(call.name.bucket)],
                     call.services.clock.wall());
   }
   co_return json_response(call.asked, dump_json(document));

@@ -103,9 +103,10 @@ class NewsReader {
     if (rowless.empty()) return {};
     const Result<StoredSummary> stored = read_summary(*at_.db, at_.arc, at_.snapshot.get());
     if (!stored) return stored.error();
-    const std::vector<BucketTag> own{bucket_tag(order_.bucket)};
+    const LogSummary& summary = stored->summary;
     const DotSet unrelated =
-        rowless.intersection(stored->summary.unrelated_to(order_.tags.empty() ? own : order_.tags));
+        rowless.intersection(order_.tags.empty() ? summary.unrelated_to(bucket_hash(order_.bucket))
+                                                 : summary.unrelated_to_tags(order_.tags));
     news.seen.add(unrelated);
     news.others.add(unrelated);
     return {};

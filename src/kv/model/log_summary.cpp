@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <functional>
-#include <limits>
+#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -32,8 +32,7 @@ DotSet intervals_that_intersect(const DotSet& dots, const DotSet& other) {
   return found;
 }
 
-template <class Number>
-void put_numbered_sets(std::string& out, const std::map<Number, DotSet>& sets) {
+void put_numbered_sets(std::string& out, const std::map<std::uint64_t, DotSet>& sets) {
   put_varint(out, sets.size());
   for (const auto& [number, dots] : sets) {
     put_varint(out, number);
@@ -41,33 +40,39 @@ void put_numbered_sets(std::string& out, const std::map<Number, DotSet>& sets) {
   }
 }
 
-template <class Number>
-bool read_numbered_sets(Reader& reader, std::size_t count_max, std::map<Number, DotSet>& sets) {
+bool read_numbered_sets(Reader& reader, std::size_t count_max,
+                        std::map<std::uint64_t, DotSet>& sets) {
   for (std::uint64_t left = reader.varint_up_to(count_max); left > 0; --left) {
-    const std::uint64_t number = reader.varint_up_to(std::numeric_limits<std::uint32_t>::max());
+    const std::uint64_t number = reader.varint();
     Result<DotSet> dots = DotSet::decode(reader);
-    if (!dots || !sets.emplace(static_cast<Number>(number), *std::move(dots)).second) return false;
+    if (!dots || !sets.emplace(number, *std::move(dots)).second) return false;
   }
   return reader.ok();
+}
+
+DotSet union_of_hours(const std::map<LogSummary::Hour, DotSet>& logged) {
+  DotSet dots;
+  for (const auto& [hour, of_hour] : logged) dots.add(of_hour);
+  return dots;
 }
 
 }  // namespace
 
 void LogSummary::add_logged(const DotSet& dots, Hour hour) {
-  const DotSet added = dots.difference(unrelated_to({}));
+  const DotSet added = dots.difference(union_of_hours(logged));
   if (added.empty()) return;
   // After the clock was set back, prune() must not take the newest dots for the oldest.
   if (!logged.empty()) hour = std::max(hour, logged.rbegin()->first);
   logged[hour].add(added);
 }
 
-void LogSummary::add_trimmed(BucketTag tag, const Dot& dot) {
-  trimmed[tag].add(Interval{dot.actor, 1, dot.counter});
+void LogSummary::add_trimmed(BucketHash bucket, const Dot& dot) {
+  trimmed[bucket].add(Interval{dot.actor, 1, dot.counter});
 }
 
 void LogSummary::merge(const LogSummary& other) {
   for (const auto& [hour, dots] : other.logged) logged[hour].add(dots);
-  for (const auto& [tag, dots] : other.trimmed) trimmed[tag].add(dots);
+  for (const auto& [bucket, dots] : other.trimmed) trimmed[bucket].add(dots);
 }
 
 void LogSummary::prune() {
@@ -77,9 +82,13 @@ void LogSummary::prune() {
   for (auto& [hour, dots] : logged)
     if (dots.interval_count() > intervals_per_hour_max)
       dots = longest_intervals(dots, intervals_per_hour_max / 2);
-  const DotSet all = unrelated_to({});
-  for (auto& [tag, dots] : trimmed) dots = intervals_that_intersect(dots, all);
+  const DotSet all = union_of_hours(logged);
+  for (auto& [bucket, dots] : trimmed) dots = intervals_that_intersect(dots, all);
   std::erase_if(trimmed, has_no_dots);
+  while (trimmed.size() > trimmed_max) {
+    const auto last = trimmed.extract(std::prev(trimmed.end()));
+    trimmed[bucket_tag(last.key())].add(last.mapped());
+  }
 }
 
 LogSummary LogSummary::restricted_to(const DotSet& dots) const {
@@ -89,11 +98,17 @@ LogSummary LogSummary::restricted_to(const DotSet& dots) const {
   return part;
 }
 
-DotSet LogSummary::unrelated_to(std::span<const BucketTag> tags) const {
-  DotSet dots;
-  for (const auto& [hour, of_hour] : logged) dots.add(of_hour);
-  for (const BucketTag tag : tags)
-    if (const auto lost = trimmed.find(tag); lost != trimmed.end()) dots.subtract(lost->second);
+DotSet LogSummary::unrelated_to(BucketHash bucket) const {
+  DotSet dots = union_of_hours(logged);
+  for (const BucketHash key : {bucket, BucketHash{bucket_tag(bucket)}})
+    if (const auto lost = trimmed.find(key); lost != trimmed.end()) dots.subtract(lost->second);
+  return dots;
+}
+
+DotSet LogSummary::unrelated_to_tags(std::span<const BucketTag> tags) const {
+  DotSet dots = union_of_hours(logged);
+  for (const auto& [bucket, lost] : trimmed)
+    if (std::ranges::binary_search(tags, bucket_tag(bucket))) dots.subtract(lost);
   return dots;
 }
 
@@ -110,7 +125,7 @@ std::optional<LogSummary> LogSummary::decode(std::string_view bytes) {
   LogSummary summary;
   if (reader.fixed<char>() != log_summary_version ||
       !read_numbered_sets(reader, hours_max, summary.logged) ||
-      !read_numbered_sets(reader, bucket_tag_count, summary.trimmed) || !reader.finished())
+      !read_numbered_sets(reader, trimmed_max, summary.trimmed) || !reader.finished())
     return std::nullopt;
   return summary;
 }

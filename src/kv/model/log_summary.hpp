@@ -16,22 +16,25 @@ namespace ouro::kv {
 
 /// Lets a watch pass over the trimmed writes of other buckets. A value.
 ///
-/// Invariant: each dot in `logged` has a row in the same log, or is in `trimmed` under the tag of
-/// its bucket, or changed no key of this arc. Removing dots from `logged` is therefore always safe.
+/// Invariant: each dot in `logged` has a row in the same log, or is in `trimmed` under the hash or
+/// the tag of its bucket, or changed no key of this arc. Removing dots from `logged` is therefore
+/// always safe.
 struct LogSummary {
   using Hour = std::uint64_t;  ///< Since 1970.
   /// Spans the longest `history` of an eventual bucket.
   static constexpr std::size_t hours_max = 26;
   static constexpr std::size_t intervals_per_hour_max = 1024;
+  static constexpr std::size_t trimmed_max = 4 * std::size_t{bucket_tag_count};
 
   /// The dots that had a row, by the hour in which replication stopped needing it.
   std::map<Hour, DotSet> logged{};
-  /// Of each boot, all dots up to the last one that was trimmed.
-  std::map<BucketTag, DotSet> trimmed{};
+  /// Of each boot, all dots up to the last one that was trimmed. A key that is a tag stands for all
+  /// buckets with that tag.
+  std::map<BucketHash, DotSet> trimmed{};
 
   /// Dots that are logged already keep their hour.
   void add_logged(const DotSet& dots, Hour hour);
-  void add_trimmed(BucketTag tag, const Dot& dot);
+  void add_trimmed(BucketHash bucket, const Dot& dot);
   /// The rows of `other` must join the log with it.
   void merge(const LogSummary& other);
   /// Applies the bounds, and forgets trimmed dots that are not logged any more.
@@ -39,8 +42,10 @@ struct LogSummary {
 
   /// The summary of a copy that has only the rows of `dots`.
   LogSummary restricted_to(const DotSet& dots) const;
-  /// The dots that, unless they have a row, were no writes to a bucket with one of these tags.
-  DotSet unrelated_to(std::span<const BucketTag> tags) const;
+  /// The dots that, unless they have a row, were no writes to this bucket.
+  DotSet unrelated_to(BucketHash bucket) const;
+  /// The same for all buckets with one of these tags, which ascend.
+  DotSet unrelated_to_tags(std::span<const BucketTag> tags) const;
 
   /// Empty if nothing is logged.
   std::string encode() const;

@@ -82,8 +82,8 @@ struct RepairStatus {
   ScrubReport scrub;
   CanaryReport canary;
   std::vector<ArcDifference> arcs;  ///< Those that differ, or all.
-  /// What this node retains for watches, by bucket_tag(). It is not part of `log_bytes`.
-  std::map<BucketTag, RetainedHistory> history{};
+  /// What this node retains for watches, by bucket_hash(). It is not part of `log_bytes`.
+  std::map<BucketHash, RetainedHistory> history{};
 };
 
 /// One node's anti-entropy. Any loop may call.

@@ -50,7 +50,7 @@ Result<LoggedRows> logged_rows(engine::Db& db, ArcId arc, const DotSet& dots,
       const std::size_t bytes = rows->key().size() + rows->value().size();
       found.rows.push_back({change->dot, static_cast<std::uint32_t>(bytes)});
       if (const Result<DataKey> key = parse_data_key(rows->value()))
-        found.rows.back().tag = bucket_tag(key->bucket);
+        found.rows.back().bucket = bucket_hash(key->bucket);
       if (found.rows.size() < rows_max) continue;
       found.rest.subtract(up_to(interval, change->dot));
       return found;

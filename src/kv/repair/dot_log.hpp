@@ -21,7 +21,7 @@ namespace ouro::kv {
 struct LoggedRow {
   Dot dot;
   std::uint32_t bytes = 0;
-  std::optional<BucketTag> tag{};  ///< Nothing if its key belongs to another arc.
+  std::optional<BucketHash> bucket{};  ///< Nothing if its key belongs to another arc.
 };
 struct LoggedRows {
   std::vector<LoggedRow> rows;

@@ -179,10 +179,10 @@ Task<Status> DotLogTrimmer::trim(ArcId arc, DotSet dots) {
   co_return Status();
 }
 
-// Removes the rows with `expired` tags, or without those, the rows that no watch needs. Returns the
-// dots that are left to do.
+// Removes the rows of `expired` buckets, or without those, the rows that no watch needs. Returns
+// the dots that are left to do.
 Task<Result<DotSet>> DotLogTrimmer::trim_batch(ArcId arc, DotSet dots,
-                                               const std::set<BucketTag>* expired) {
+                                               const std::set<BucketHash>* expired) {
   Clock& clock = parts_.loop.clock();
   const std::optional<std::uint64_t> life = life_of_log(parts_.home.state(), arc);
   const std::size_t rows = rows_to_trim(clock.now() - keeping_since_);
@@ -230,20 +230,20 @@ Task<Status> DotLogTrimmer::apply_retention() {
   const bool disk_full = engine::reserve_of(parts_.db).in_use;
   RetentionPlan plan = plan_retention(logs, policy(), parts_.limits.log_bytes, now, disk_full);
   history_ = std::move(plan.remaining);
-  for (const auto& [tag, until] : plan.short_until) short_until_[tag] = until;
+  for (const auto& [bucket, until] : plan.short_until) short_until_[bucket] = until;
   std::erase_if(short_until_, [now](const auto& entry) { return entry.second <= now; });
-  for (const auto& [tag, until] : short_until_) history_[tag].cut_short = true;
+  for (const auto& [bucket, until] : short_until_) history_[bucket].cut_short = true;
   history_short_ = !short_until_.empty();
 
   Status all;
   for (const RetentionPlan::Removal& removal : plan.removals) {
     Result<DotSet> rest = removal.dots;
     while (rest && !rest->empty() && !stopping_)
-      rest = co_await trim_batch(removal.arc, *std::move(rest), &removal.tags);
+      rest = co_await trim_batch(removal.arc, *std::move(rest), &removal.buckets);
     if (!rest)
       all = rest.error();
     else if (OwnedArc* const owned = arcs_.find(removal.arc))
-      owned->ledger.retained.remove(removal.dots, removal.tags);
+      owned->ledger.retained.remove(removal.dots, removal.buckets);
   }
   co_return all;
 }

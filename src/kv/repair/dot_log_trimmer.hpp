@@ -28,7 +28,7 @@ class DotLogTrimmer {
   /// Of the last completed rounds.
   const Status& status() const { return retired_ ? kept_ : retired_; }
   /// What is retained for watches, as of the last look.
-  const std::map<BucketTag, RetainedHistory>& history() const { return history_; }
+  const std::map<BucketHash, RetainedHistory>& history() const { return history_; }
   /// For any thread.
   bool is_history_short() const { return history_short_; }
 
@@ -37,7 +37,7 @@ class DotLogTrimmer {
   Task<void> keep_logs();
   Task<Status> keep_log(ArcId arc);
   Task<Status> trim(ArcId arc, DotSet dots);
-  Task<Result<DotSet>> trim_batch(ArcId arc, DotSet dots, const std::set<BucketTag>* expired);
+  Task<Result<DotSet>> trim_batch(ArcId arc, DotSet dots, const std::set<BucketHash>* expired);
   Task<Status> apply_retention();
   const RetentionPolicy& policy();
   Task<Status> measure(ArcId arc, DotSet dots);
@@ -49,9 +49,9 @@ class DotLogTrimmer {
   std::shared_ptr<const cluster::View> policy_view_;
   RetentionPolicy policy_;
   Instant next_retention_{};
-  std::map<BucketTag, RetainedHistory> history_;
-  std::map<BucketTag, Instant> short_until_;  // see RetentionPlan
-  Instant keeping_since_{};                   // when the last round over the arcs began
+  std::map<BucketHash, RetainedHistory> history_;
+  std::map<BucketHash, Instant> short_until_;  // see RetentionPlan
+  Instant keeping_since_{};                    // when the last round over the arcs began
   Status retired_, kept_;
   std::atomic<bool> history_short_ = false;
   bool keeping_ = false;

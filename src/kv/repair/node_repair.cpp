@@ -66,8 +66,8 @@ void add(RepairStatus& all, RepairStatus some) {
   all.clock_bytes += some.clock_bytes;
   all.log_rows += some.log_rows;
   all.log_bytes += some.log_bytes;
-  for (const auto& [tag, part] : some.history) {
-    RetainedHistory& history = all.history[tag];
+  for (const auto& [bucket, part] : some.history) {
+    RetainedHistory& history = all.history[bucket];
     history.bytes += part.bytes;
     history.age = std::max(history.age, part.age);
     history.cut_short = history.cut_short || part.cut_short;

@@ -12,9 +12,9 @@ namespace {
 
 constexpr WallTime summary_hour_us = WallTime{3600} * 1'000'000;
 
-void trim_row(TrimStep& step, const LoggedRow& row) {
+void trim_row(TrimStep& step, const LoggedRow& row, const RetentionPolicy& policy) {
   step.removed.push_back(row.dot);
-  if (row.tag) step.summary.add_trimmed(*row.tag, row.dot);
+  if (row.bucket) step.summary.add_trimmed(policy.summarized_as(*row.bucket), row.dot);
 }
 
 void finish_summary(TrimStep& step, const TrimInput& input) {
@@ -48,26 +48,26 @@ TrimStep release_rows(const TrimInput& input, Instant now, WallTime wall) {
   DotSet logged;
   for (const LoggedRow& row : input.rows) {
     logged.add(row.dot);
-    const std::optional<BucketTag> tag = input.policy.retained_as(input.arc, row.tag);
-    if (!tag) {
-      trim_row(step, row);
+    const std::optional<BucketHash> bucket = input.policy.retained_as(input.arc, row.bucket);
+    if (!bucket) {
+      trim_row(step, row, input.policy);
       continue;
     }
     const auto segment = std::ranges::find_if(
         step.retained, [&row](const LogSegment& each) { return each.dots.contains(row.dot); });
     check(segment != step.retained.end());
-    segment->bytes[*tag] += row.bytes;
+    segment->bytes[*bucket] += row.bytes;
   }
   step.summary.add_logged(logged, wall / summary_hour_us);
   finish_summary(step, input);
   return step;
 }
 
-TrimStep expire_rows(const TrimInput& input, const std::set<BucketTag>& tags) {
+TrimStep expire_rows(const TrimInput& input, const std::set<BucketHash>& buckets) {
   TrimStep step{{}, input.summary, {}};
-  const bool all = tags.contains(RetentionPolicy::all_rows);
+  const bool all = buckets.contains(RetentionPolicy::all_rows);
   for (const LoggedRow& row : input.rows)
-    if (all || (row.tag && tags.contains(*row.tag))) trim_row(step, row);
+    if (all || (row.bucket && buckets.contains(*row.bucket))) trim_row(step, row, input.policy);
   finish_summary(step, input);
   return step;
 }

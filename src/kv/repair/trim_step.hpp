@@ -28,7 +28,7 @@ struct TrimStep {
 /// For rows that replication does not need any more: keeps those of watched buckets.
 TrimStep release_rows(const TrimInput& input, Instant now, WallTime wall);
 
-/// For retained rows: removes those with one of `tags`.
-TrimStep expire_rows(const TrimInput& input, const std::set<BucketTag>& tags);
+/// For retained rows: removes those of `buckets`.
+TrimStep expire_rows(const TrimInput& input, const std::set<BucketHash>& buckets);
 
 }  // namespace ouro::kv

@@ -10,7 +10,7 @@
 namespace ouro::kv {
 namespace {
 
-using BytesByTag = std::map<BucketTag, std::uint64_t>;
+using BytesByBucket = std::map<BucketHash, std::uint64_t>;
 
 // A bound removes whole segments, so each holds a small part of its log.
 constexpr std::uint64_t log_segments_least = 16;
@@ -21,37 +21,36 @@ constexpr std::uint64_t history_bytes_spared = 1 << 20;
 
 std::uint64_t segment_bytes(const LogSegment& segment) {
   std::uint64_t total = 0;
-  for (const auto& [tag, bytes] : segment.bytes) total += bytes;
+  for (const auto& [bucket, bytes] : segment.bytes) total += bytes;
   return total;
 }
 
-void widen_rule(RetentionPolicy::Rule& rule, const cluster::BucketProperties& bucket,
-                std::size_t loops) {
+RetentionPolicy::Rule retention_rule(const cluster::BucketProperties& bucket, std::size_t loops) {
   const Duration history = std::chrono::seconds(bucket.history_seconds);
-  rule.time = std::max({rule.time, log_kept, history});
-  rule.bytes += bucket.history_bytes() / loops;
-  if (bucket.history_seconds != 0 || bucket.history_mib != 0) rule.shares_bound = false;
+  return {.time = std::max(log_kept, history),
+          .bytes = bucket.history_bytes() / loops,
+          .shares_bound = bucket.history_seconds == 0 && bucket.history_mib == 0};
 }
 
-/// By how much each tag exceeds its own bound, or its max-min fair share of the common one.
-BytesByTag excess_bytes(const BytesByTag& used, const RetentionPolicy& policy,
-                        std::uint64_t shared_bytes, bool disk_full) {
-  std::set<std::pair<std::uint64_t, BucketTag>> smallest_first;
+/// By how much each bucket exceeds its own bound, or its max-min fair share of the common one.
+BytesByBucket excess_bytes(const BytesByBucket& used, const RetentionPolicy& policy,
+                           std::uint64_t shared_bytes, bool disk_full) {
+  std::set<std::pair<std::uint64_t, BucketHash>> smallest_first;
   std::size_t sharing = 0;
-  for (const auto& [tag, bytes] : used) {
-    smallest_first.emplace(bytes, tag);
-    if (policy.rule(tag).shares_bound) ++sharing;
+  for (const auto& [bucket, bytes] : used) {
+    smallest_first.emplace(bytes, bucket);
+    if (policy.rule(bucket).shares_bound) ++sharing;
   }
-  BytesByTag excess;
-  for (const auto& [bytes, tag] : smallest_first) {
-    std::uint64_t allowed = std::min(bytes, policy.rule(tag).bytes);
-    if (policy.rule(tag).shares_bound) {
+  BytesByBucket excess;
+  for (const auto& [bytes, bucket] : smallest_first) {
+    std::uint64_t allowed = std::min(bytes, policy.rule(bucket).bytes);
+    if (policy.rule(bucket).shares_bound) {
       allowed = std::min<std::uint64_t>(allowed, shared_bytes / sharing--);
       shared_bytes -= allowed;
     }
     if (disk_full && bytes > history_bytes_spared)
       allowed = std::min(allowed, bytes - bytes / history_shed_divisor);
-    if (bytes > allowed) excess[tag] = bytes - allowed;
+    if (bytes > allowed) excess[bucket] = bytes - allowed;
   }
   return excess;
 }
@@ -63,26 +62,32 @@ RetentionPolicy::RetentionPolicy(const cluster::View& view, std::size_t loops)
   for (const unsigned family : view.families())
     if (view.watches(family)) families_.insert(family);
   if (families_.empty()) return;
-  rules_[all_rows] = {log_kept, std::numeric_limits<std::uint64_t>::max()};
-  if (view.defaults().watch) widen_rule(default_, view.defaults(), loops);
-  for (const auto& [name, bucket] : view.parts().buckets)
-    if (bucket.watch && bucket.conflicts != cluster::Conflicts::strong)
-      widen_rule(rules_[bucket_tag(name)], bucket, loops);
-  // Any tag may also be that of a bucket that was never configured.
-  for (auto& [tag, own] : rules_) own.time = std::max(own.time, default_.time);
+  if (view.defaults().watch) default_ = retention_rule(view.defaults(), loops);
+  for (const auto& [name, bucket] : view.parts().buckets) {
+    if (!bucket.watch || bucket.conflicts == cluster::Conflicts::strong) continue;
+    rules_[bucket_tag(name)][bucket_hash(name)] = retention_rule(bucket, loops);
+  }
 }
 
-RetentionPolicy::Rule RetentionPolicy::rule(BucketTag tag) const {
-  const auto own = rules_.find(tag);
-  return own == rules_.end() ? default_ : own->second;
+RetentionPolicy::Rule RetentionPolicy::rule(BucketHash bucket) const {
+  if (bucket == all_rows) return {log_kept, std::numeric_limits<std::uint64_t>::max()};
+  const auto tagged = rules_.find(bucket_tag(bucket));
+  if (tagged == rules_.end()) return default_;
+  const auto own = tagged->second.find(bucket);
+  return own == tagged->second.end() ? default_ : own->second;
 }
 
-std::optional<BucketTag> RetentionPolicy::retained_as(ArcId arc,
-                                                      std::optional<BucketTag> tag) const {
+std::optional<BucketHash> RetentionPolicy::retained_as(ArcId arc,
+                                                       std::optional<BucketHash> bucket) const {
   if (!watches(arc)) return std::nullopt;
   if (!per_bucket_) return all_rows;
-  if (!tag || rule(*tag).time == Duration()) return std::nullopt;
-  return tag;
+  if (!bucket || rule(*bucket).time == Duration()) return std::nullopt;
+  return bucket;
+}
+
+BucketHash RetentionPolicy::summarized_as(BucketHash bucket) const {
+  const BucketTag tag = bucket_tag(bucket);
+  return default_.time != Duration() || rules_.contains(tag) ? bucket : tag;
 }
 
 void RetainedRows::add(LogSegment rows) {
@@ -95,49 +100,49 @@ void RetainedRows::add(LogSegment rows) {
     return;
   }
   open->dots.add(rows.dots);
-  for (const auto& [tag, bytes] : rows.bytes) open->bytes[tag] += bytes;
+  for (const auto& [bucket, bytes] : rows.bytes) open->bytes[bucket] += bytes;
   if (!rows.bytes.empty()) open->last = std::max(open->last, rows.last);
 }
 
-void RetainedRows::remove(const DotSet& dots, const std::set<BucketTag>& tags) {
+void RetainedRows::remove(const DotSet& dots, const std::set<BucketHash>& buckets) {
   const auto segment = std::ranges::find(segments_, dots, &LogSegment::dots);
   if (segment == segments_.end()) return;
-  for (const BucketTag tag : tags)
-    if (const auto removed = segment->bytes.extract(tag)) bytes_ -= removed.mapped();
+  for (const BucketHash bucket : buckets)
+    if (const auto removed = segment->bytes.extract(bucket)) bytes_ -= removed.mapped();
   if (segment->bytes.empty()) segments_.erase(segment);
 }
 
 RetentionPlan plan_retention(const RetainedLogs& logs, const RetentionPolicy& policy,
                              std::uint64_t shared_bytes, Instant now, bool disk_full) {
-  const auto expiry = [&policy](ArcId arc, const LogSegment& segment, BucketTag tag) {
-    return segment.last + (policy.watches(arc) ? policy.rule(tag).time : Duration());
+  const auto expiry = [&policy](ArcId arc, const LogSegment& segment, BucketHash bucket) {
+    return segment.last + (policy.watches(arc) ? policy.rule(bucket).time : Duration());
   };
   std::vector<std::pair<ArcId, const LogSegment*>> segments;
-  BytesByTag unexpired;
+  BytesByBucket unexpired;
   for (const auto& [arc, log] : logs) {
     for (const LogSegment& segment : log->segments()) {
       segments.emplace_back(arc, &segment);
-      for (const auto& [tag, bytes] : segment.bytes)
-        if (now < expiry(arc, segment, tag)) unexpired[tag] += bytes;
+      for (const auto& [bucket, bytes] : segment.bytes)
+        if (now < expiry(arc, segment, bucket)) unexpired[bucket] += bytes;
     }
   }
-  BytesByTag excess = excess_bytes(unexpired, policy, shared_bytes, disk_full);
+  BytesByBucket excess = excess_bytes(unexpired, policy, shared_bytes, disk_full);
   if (!excess.empty())
     std::ranges::stable_sort(segments, {}, [](const auto& each) { return each.second->last; });
 
   RetentionPlan plan;
   for (const auto& [arc, segment] : segments) {
-    std::set<BucketTag> removed;
-    for (const auto& [tag, bytes] : segment->bytes) {
-      const Instant expires = expiry(arc, *segment, tag);
+    std::set<BucketHash> removed;
+    for (const auto& [bucket, bytes] : segment->bytes) {
+      const Instant expires = expiry(arc, *segment, bucket);
       if (now >= expires) {
-        removed.insert(tag);
-      } else if (std::uint64_t& over = excess[tag]; over > 0) {
-        removed.insert(tag);
+        removed.insert(bucket);
+      } else if (std::uint64_t& over = excess[bucket]; over > 0) {
+        removed.insert(bucket);
         over -= std::min(over, bytes);
-        plan.short_until[tag] = expires;
+        plan.short_until[bucket] = expires;
       } else {
-        RetainedHistory& history = plan.remaining[tag];
+        RetainedHistory& history = plan.remaining[bucket];
         history.bytes += bytes;
         history.age = std::max(history.age, now - segment->first);
       }

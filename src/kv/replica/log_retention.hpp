@@ -1,7 +1,5 @@
 // How long the rows of the dot log stay for watches, once replication has no need of them.
-//
-// Pure code. Rows are kept by the tag of their bucket, so the rare buckets that share a tag share
-// the longer retention and the sum of their bounds.
+// Pure code.
 #pragma once
 
 #include "cluster/state/view.hpp"
@@ -27,7 +25,7 @@ constexpr Duration log_kept = std::chrono::minutes(10);
 class RetentionPolicy {
  public:
   /// Stands for all rows. Below Feature::history, a watch needs those of other buckets too.
-  static constexpr BucketTag all_rows = bucket_tag_count;
+  static constexpr BucketHash all_rows = bucket_tag_count;
 
   struct Rule {
     Duration time{};  ///< Zero: the rows are not retained.
@@ -39,24 +37,27 @@ class RetentionPolicy {
   /// Each of the node's `loops` gets an equal share of a bucket's bytes.
   RetentionPolicy(const cluster::View& view, std::size_t loops);
 
-  Rule rule(BucketTag tag) const;
+  Rule rule(BucketHash bucket) const;
   bool watches(ArcId arc) const { return families_.contains(arc.n); }
   /// Whether the arc's log has a LogSummary.
   bool summarizes(ArcId arc) const { return per_bucket_ && watches(arc); }
-  /// The tag under which a row is retained, if it is. A row without a key has no `tag`.
-  std::optional<BucketTag> retained_as(ArcId arc, std::optional<BucketTag> tag) const;
+  /// The bucket under which a row is retained, if it is. A row without a key has no `bucket`.
+  std::optional<BucketHash> retained_as(ArcId arc, std::optional<BucketHash> bucket) const;
+  /// Its key in LogSummary::trimmed. That is its tag unless a watched bucket has the same, so that
+  /// any number of unwatched buckets take little room.
+  BucketHash summarized_as(BucketHash bucket) const;
 
  private:
   bool per_bucket_ = false;
   std::set<unsigned> families_;
   Rule default_;
-  std::map<BucketTag, Rule> rules_;
+  std::map<BucketTag, std::map<BucketHash, Rule>> rules_;  // of configured, watched buckets
 };
 
 /// Retained rows of about the same age.
 struct LogSegment {
   DotSet dots{};  ///< Theirs and those between them. Disjoint from other segments.
-  std::map<BucketTag, std::uint64_t> bytes{};
+  std::map<BucketHash, std::uint64_t> bytes{};
   Instant first{};  ///< When replication stopped needing the first row,
   Instant last{};   ///< and the last.
 };
@@ -68,8 +69,8 @@ class RetainedRows {
   static constexpr Duration segment_time = std::chrono::minutes(5);
 
   void add(LogSegment rows);
-  /// The rows with these tags were removed from the segment that has exactly `dots`.
-  void remove(const DotSet& dots, const std::set<BucketTag>& tags);
+  /// The rows of these buckets were removed from the segment that has exactly `dots`.
+  void remove(const DotSet& dots, const std::set<BucketHash>& buckets);
   /// Oldest first.
   const std::vector<LogSegment>& segments() const { return segments_; }
 
@@ -89,12 +90,12 @@ struct RetentionPlan {
   struct Removal {
     ArcId arc{};
     DotSet dots{};  ///< Of one segment.
-    std::set<BucketTag> tags{};
+    std::set<BucketHash> buckets{};
   };
   std::vector<Removal> removals;
-  std::map<BucketTag, RetainedHistory> remaining;
+  std::map<BucketHash, RetainedHistory> remaining;
   /// Where a bound removes rows early: when the newest of them would have expired.
-  std::map<BucketTag, Instant> short_until;
+  std::map<BucketHash, Instant> short_until;
 };
 
 using RetainedLogs = std::map<ArcId, const RetainedRows*>;

@@ -45,7 +45,7 @@ struct Log {
   /// Returns whether the row was removed.
   bool release(std::uint64_t counter, const char* bucket, Duration time, std::uint32_t bytes = 10) {
     const DotSet dots{dot(n0, counter)};
-    const std::vector<LoggedRow> rows{{dot(n0, counter), bytes, bucket_tag(bucket)}};
+    const std::vector<LoggedRow> rows{{dot(n0, counter), bytes, bucket_hash(bucket)}};
     const auto wall = 1000 * hour_us + static_cast<WallTime>(time / 1us);
     TrimStep step = release_rows({arc, dots, rows, summary, policy}, start + time, wall);
     summary = step.summary;
@@ -56,7 +56,7 @@ struct Log {
     return plan_retention({{arc, &retained}}, policy, mebibyte, start + time, disk_full);
   }
   DotSet unrelated_to(const char* bucket) const {
-    return summary.unrelated_to(std::vector{bucket_tag(bucket)});
+    return summary.unrelated_to(bucket_hash(bucket));
   }
 
   RetentionPolicy policy = policy_at(level_of(Feature::history));
@@ -88,11 +88,11 @@ TEST_CASE("each bucket's rows stay for its own retention") {
   CHECK_FALSE(log.release(2, "day", 0s));
   CHECK(log.plan(9min).removals.empty());
   const RetentionPlan::Removal first = log.plan(10min).removals.at(0);
-  CHECK(first.tags == std::set{bucket_tag("quiet")});
-  log.retained.remove(first.dots, first.tags);
+  CHECK(first.buckets == std::set{bucket_hash("quiet")});
+  log.retained.remove(first.dots, first.buckets);
   CHECK(log.plan(23h).removals.empty());
-  CHECK(log.plan(23h).remaining.at(bucket_tag("day")).age == 23h);
-  CHECK(log.plan(24h).removals.at(0).tags == std::set{bucket_tag("day")});
+  CHECK(log.plan(23h).remaining.at(bucket_hash("day")).age == 23h);
+  CHECK(log.plan(24h).removals.at(0).buckets == std::set{bucket_hash("day")});
 }
 
 TEST_CASE("a bound removes the oldest rows of the bucket that exceeds it") {
@@ -104,8 +104,8 @@ TEST_CASE("a bound removes the oldest rows of the bucket that exceeds it") {
   const RetentionPlan plan = log.plan(1min);
   REQUIRE(plan.removals.size() == 1);
   CHECK(plan.removals[0].dots == DotSet{dot(n0, 1), dot(n0, 2)});
-  CHECK(plan.removals[0].tags == std::set{bucket_tag(large)});
-  CHECK(plan.short_until.contains(bucket_tag(large)));
+  CHECK(plan.removals[0].buckets == std::set{bucket_hash(large)});
+  CHECK(plan.short_until.contains(bucket_hash(large)));
 }
 
 TEST_CASE("a full disk sheds the oldest rows of a large history, and spares a small one") {
@@ -116,18 +116,34 @@ TEST_CASE("a full disk sheds the oldest rows of a large history, and spares a sm
   const RetentionPlan plan = log.plan(1min, true);
   REQUIRE(plan.removals.size() == 1);
   CHECK(plan.removals[0].dots.contains(dot(n0, 2)));
-  CHECK(plan.removals[0].tags == std::set{bucket_tag("day")});
-  CHECK(plan.short_until.contains(bucket_tag("day")));
+  CHECK(plan.removals[0].buckets == std::set{bucket_hash("day")});
+  CHECK(plan.short_until.contains(bucket_hash("day")));
 }
 
-TEST_CASE("buckets with one tag get the longer retention and both bounds") {
-  for (const std::string stem : {"a", "z"}) {
-    std::string twin = stem;
-    for (int i = 0; bucket_tag(twin) != bucket_tag("day"); ++i) twin = stem + std::to_string(i);
-    const auto rule = policy_at(level_of(Feature::history), twin).rule(bucket_tag("day"));
-    CHECK(rule.time == 24h);
-    CHECK(rule.bytes == 3 * mebibyte);
-  }
+TEST_CASE("a bucket with the same tag takes nothing from another's history") {
+  std::string twin;
+  for (int i = 0; bucket_tag(twin) != bucket_tag("day"); ++i) twin = std::to_string(i);
+  const bool watched = GENERATE(false, true);
+  Log log;
+  if (watched) log.policy = policy_at(level_of(Feature::history), twin);
+  log.release(1, "day", 0s);
+  CHECK(log.release(2, twin.c_str(), 1s, 5 * mebibyte) == !watched);
+  CHECK(log.plan(1min).remaining.at(bucket_hash("day")).bytes == 10);
+  CHECK(log.unrelated_to("day").contains(dot(n0, 2)));
+  CHECK(log.unrelated_to(twin.c_str()).empty() == !watched);
+  CHECK(log.summary.unrelated_to_tags(std::vector{bucket_tag("day")}).empty() == !watched);
+}
+
+TEST_CASE("a log summary of too many buckets stays bounded, and hides no loss") {
+  constexpr std::size_t count = LogSummary::trimmed_max + 100;
+  LogSummary summary;
+  summary.add_logged({dot(n0, 1)}, 1);
+  for (std::size_t i = 0; i < count; ++i)
+    summary.add_trimmed(bucket_hash(std::to_string(i)), dot(n0, 1));
+  summary.prune();
+  CHECK(LogSummary::decode(summary.encode()) == summary);
+  for (std::size_t i = 0; i < count; ++i)
+    REQUIRE(summary.unrelated_to(bucket_hash(std::to_string(i))).empty());
 }
 
 TEST_CASE("retained rows keep their age across a restart, to the hour") {

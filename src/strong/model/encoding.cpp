@@ -23,6 +23,7 @@ constexpr char routed_request_mark = 0x40;
 constexpr char table_request_mark = 0x41;
 
 unsigned format_of_row(std::string_view bytes) {
+  if (bytes.size() < 2 || bytes[1] != '\0') return 1;  // most rows; see row_marks
   unsigned format = stamped_format;
   while (!bytes.starts_with(row_marks[format - 1])) --format;
   return format;

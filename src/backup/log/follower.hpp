@@ -18,11 +18,12 @@
 namespace ouro::backup {
 
 struct FollowOptions {
-  Duration interval = std::chrono::seconds(10);      ///< Between two log objects.
-  std::size_t object_bytes = std::size_t{32} << 20;  ///< So many changes are written earlier.
-  std::string destination{};                         ///< As the cluster shows it.
-  CreateOptions base{};                              ///< Its workers also read the changes.
-  std::function<void(const Summary&)> on_base{};     ///< Called after each base backup, if set.
+  Duration interval = std::chrono::seconds(10);  ///< Between two log objects.
+  /// So many changes are written earlier. A reader needs about three times this much memory.
+  std::size_t object_bytes = std::size_t{4} << 20;
+  std::string destination{};                      ///< As the cluster shows it.
+  CreateOptions base{};                           ///< Its workers also read the changes.
+  std::function<void(const Summary&)> on_base{};  ///< Called after each base backup, if set.
 };
 
 /// All its lasting state is in the newest log object, so after an error it is replaced by a new

@@ -16,8 +16,8 @@
 namespace ouro::backup {
 namespace {
 
-/// Exceeded by at most one record.
-constexpr std::size_t folded_chunk_size = std::size_t{1} << 20;
+/// Exceeded by at most one record, and then usually still within one request of split_batches().
+constexpr std::size_t folded_chunk_size = std::size_t{960} << 10;
 
 std::string scratch_key(const std::string& bucket, std::string_view key) {
   std::string bytes;
@@ -148,6 +148,7 @@ Result<LogObject> PointInTime::choose_log(const ClusterInfo& target,
       unreadable = head.error();
       continue;
     }
+    for (auto& [name, log] : head->buckets) std::string().swap(log.changes);  // frees them
     keep_intervals_of(*head, *bases);
     if (extent_of(*head, latest_time).base.empty()) continue;
     if (founding == target.founding)

@@ -3,6 +3,7 @@
 #include "base/keyring.hpp"
 #include "engine/db.hpp"
 #include "engine/encryption/encrypted_file_system.hpp"
+#include "engine/value_files.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/thread_lane.hpp"
 
@@ -41,9 +42,14 @@ class ScratchDatabase final : public backup::Scratch {
     engine::Options options{directory_, identity, {{"scratch"}}};
     options.memory_bytes = scratch_memory_bytes;
     options.memtables_max = 1;  // the only writer can wait for a flush
+    // With value files, compactions do not copy large records again as the database grows.
+    options.tables.front().split = [](std::string_view, std::string_view) {
+      return std::optional(engine::ValueSplit{});
+    };
     auto db = engine::Db::open(std::move(options), files_, {commit_, flush_, compaction_});
     if (!db) return scratch_error(db.error().message);
     db_ = *std::move(db);
+    engine::enable_value_files(*db_);
     return {};
   }
 
@@ -59,7 +65,7 @@ class ScratchDatabase final : public backup::Scratch {
   }
 
   Result<bool> contains(std::string_view key) override {
-    const auto value = db_->get(0, key);
+    const auto value = db_->get(0, key, {.body = no_bytes});
     if (!value) return scratch_error(value.error().message);
     return value->has_value();
   }

@@ -136,6 +136,8 @@ class Leadership {
   /// Whether to admit more client writes. Error busy: the engine is behind. Error no_space: the
   /// disk is nearly full, so only deletes and housekeeping should be written.
   virtual Status writable() const = 0;
+  /// Whether rows of `bytes` can be logged and applied, with room left on the disk for deletes.
+  virtual bool has_room_for(std::size_t bytes) const = 0;
   /// Calls `done` once a ReadIndex that began after this call has succeeded. Calls are batched by
   /// the host and completed in order. This does not wait for any write to commit.
   virtual void confirm(UniqueFunction<void()> done) = 0;

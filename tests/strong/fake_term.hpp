@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <map>
@@ -28,6 +29,7 @@ struct ShardFaults {
   bool unreadable = false;
   bool paced = false;  ///< Background work waits for the next tick after each batch.
   Status writable{};
+  std::size_t disk_room = SIZE_MAX;  ///< In bytes, for each write.
   std::string corrupt{};  ///< Of a row that contains this text, a get can read only the head.
 };
 
@@ -92,6 +94,7 @@ class FakeTerm final : public Leadership {
   Ticket write(std::vector<RowChange> changes) override;
   Ticket proposed() const override { return proposed_; }
   Status writable() const override { return parts_.faults.writable; }
+  bool has_room_for(std::size_t bytes) const override { return bytes <= parts_.faults.disk_room; }
   void confirm(UniqueFunction<void()> done) override { confirmations_.push_back(std::move(done)); }
   void offload(Job job, UniqueFunction<void()> done) override;
   void send(unsigned shard, SharedBytes request, Instant deadline, Respond done) override;

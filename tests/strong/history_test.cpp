@@ -159,7 +159,10 @@ TEST_CASE("a delete on a full disk does not write its value again", "[history]")
   bucket.put("k", std::string(100'000, 'x'));
   const FeedPosition before = bucket.position();
   const std::uint64_t bytes = bucket.stored_bytes();
-  bucket.faults(0).writable = Error{ErrorCode::no_space, "the disk is full"};
+  SECTION("if it is full already") {
+    bucket.faults(0).writable = Error{ErrorCode::no_space, "the disk is full"};
+  }
+  SECTION("if the value would fill it") { bucket.faults(0).disk_room = 50'000; }
   CHECK(state_of(bucket.start(txn_of({remove_op("k")}))) == "ok");
   CHECK(bucket.stored_bytes() < bytes + 1000);
   CHECK(bucket.status().is_short);

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "raft/core.hpp"
-#include "strong/disk_room.hpp"
 #include "strong/host/host_context.hpp"
 #include "strong/machine.hpp"
 
@@ -18,9 +17,7 @@ class Replica;
 class ServingClock;
 
 /// For use on the host's loop. Owned by its replica; tasks and jobs refer to it weakly.
-class LeaderTerm final : public Leadership,
-                         public DiskRoom,
-                         public std::enable_shared_from_this<LeaderTerm> {
+class LeaderTerm final : public Leadership, public std::enable_shared_from_this<LeaderTerm> {
  public:
   LeaderTerm(const Replica& replica, TermFacts facts, std::shared_ptr<const Rows> rows);
   ~LeaderTerm() override;

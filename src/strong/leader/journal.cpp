@@ -2,7 +2,6 @@
 
 #include "base/check.hpp"
 #include "cluster/state/view.hpp"
-#include "strong/disk_room.hpp"
 #include "strong/model/encoding.hpp"
 
 #include <algorithm>
@@ -18,11 +17,6 @@ constexpr std::size_t pending_row_copies = 2;
 /// A new era is requested with so many revisions left, and writes are refused with so many.
 constexpr Revision revisions_low = Revision{1} << 36;
 constexpr Revision revisions_reserved = Revision{1} << 30;
-
-bool fits_on_disk(const Leadership& host, std::size_t bytes) {
-  const auto* const disk = dynamic_cast<const DiskRoom*>(&host);
-  return disk == nullptr || disk->has_room_for(bytes);
-}
 
 }  // namespace
 
@@ -174,7 +168,7 @@ Ticket Journal::write(Part part, const OldRows& old, RowChanges changes) {
   append_part(part, terms, state_, alarms_, changes);
   if (part.stamp == 0) return log(std::move(changes));
   const EventTerms event_terms{watched, wall_.latest - 1000 * terms.ttl_start};
-  if (old.bytes > 0 && (is_disk_full() || !fits_on_disk(host_, old.bytes))) {
+  if (old.bytes > 0 && (is_disk_full() || !host_.has_room_for(old.bytes))) {
     // Copies of deleted values would use up the reserve, and then nothing could free space.
     if (state_.log.policy.old_values) state_.log.history_lost = state_.time;
     change_log_.append(std::move(part), OldRows(), event_terms, changes);

@@ -165,6 +165,9 @@ Status Core::compact(SharedBytes state, std::size_t bytes_kept) {
     return Error{ErrorCode::invalid_argument,
                  "the Raft log cannot be compacted: the state has " + std::to_string(state.size()) +
                      " bytes, at most " + std::to_string(snapshot_size_max) + " fit a snapshot"};
+  // The snapshot stays, but its tail can become shorter.
+  if (applied_ == log_.snapshot().index && applied_ >= log_.first())
+    log_.compact(log_.snapshot(), bytes_kept);
   if (applied_ <= log_.snapshot().index) return {};
   Snapshot snapshot{applied_, *log_.term(applied_), log_.configuration_at(applied_),
                     std::move(state)};

@@ -25,6 +25,19 @@ TEST_CASE("a snapshot takes the place of the log, but for a tail for slow follow
   CHECK(ready->first == last - 4);
 }
 
+TEST_CASE("the tail of a snapshot can be dropped without a further entry") {
+  Cores cores(three);
+  cores.elect(1);
+  for (int i = 0; i < 20; ++i) cores.propose(1, std::string(100, 'x'));
+  Core& core = cores[1];
+  REQUIRE(core.compact(bytes("state"), 5 * (100 + entry_overhead)));
+  REQUIRE(core.compact(bytes("state"), 0));
+  const auto ready = core.take_ready();
+  REQUIRE(ready);
+  CHECK(ready->first == core.log().last() + 1);
+  CHECK(core.log().snapshot().state.view() == "state");
+}
+
 TEST_CASE("a state that is too large leaves the log as it is") {
   Cores cores(three);
   cores.elect(1);

@@ -233,6 +233,23 @@ TEST_CASE("a follower notices a missing object at its start or later, and takes 
   }
 }
 
+TEST_CASE("a follower that writes many objects does not list its log more often") {
+  int listings = 0;
+  FollowWorld world;
+  world.following.interval = 10s;
+  world.following.object_bytes = 1;
+  world.environment.fault = [&listings](const std::string& what) {
+    if (what == "list log/") ++listings;
+    return Status();
+  };
+  for (int i = 0; i < 400; ++i) {
+    world.live.change("key1", std::to_string(i));
+    world.step();
+  }
+  CHECK(world.store.names("log/").size() >= 400);
+  CHECK(listings == 0);
+}
+
 TEST_CASE("a follower recovers at once when its destination is emptied") {
   FollowWorld world;
   world.following.interval = 100s;

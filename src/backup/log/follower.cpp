@@ -21,8 +21,8 @@ namespace {
 constexpr std::size_t followed_buckets_max = 1000;
 /// Each report is a change of the cluster's metadata.
 constexpr Duration follower_report_interval = std::chrono::minutes(1);
-/// The whole log is listed once in so many objects, to notice missing ones.
-constexpr std::uint64_t objects_per_log_check = 360;
+/// The whole log is listed once in so many intervals, to notice missing objects.
+constexpr int intervals_per_log_check = 360;
 
 void begin_successor(LogObject& object) {
   ++object.sequence;
@@ -94,6 +94,7 @@ Status Follower::open() {
   }
   begin_successor(next_);
   close_broken_intervals(next_, sequences, environment_);
+  listed_at_ = environment_.elapsed();
   return {};
 }
 
@@ -112,16 +113,16 @@ Result<bool> Follower::poll() {
   info_ = *info;
   note_buckets();
   if (const Status found = find_bases(); !found) return found.error();
-  const std::uint64_t sequence = next_.sequence;
   Result<bool> more = read_buckets();
   if (!more) return more;
   if (urgent_) report_at_ = {};
   if (std::exchange(urgent_, false) || environment_.elapsed() >= flush_at_)
     if (const Status written = flush(); !written) return written.error();
-  if (next_.sequence / objects_per_log_check != sequence / objects_per_log_check) {
+  if (environment_.elapsed() >= listed_at_ + intervals_per_log_check * options_.interval) {
     Result<LogInventory> logs = repository_.list_logs();
     if (!logs) return logs.error();
     close_broken_intervals(next_, (*logs)[next_.founding], environment_);
+    listed_at_ = environment_.elapsed();
   }
   if (!dirty_ && environment_.elapsed() >= report_at_) report();
   return more;

@@ -87,7 +87,7 @@ class Follower {
   std::size_t buffered_ = 0;                  // bytes in `next_`
   bool dirty_ = false;                        // `next_` differs from its predecessor
   bool urgent_ = false;                       // it is written at the end of this poll
-  Duration flush_at_{}, search_at_{}, report_at_{};
+  Duration flush_at_{}, search_at_{}, report_at_{}, listed_at_{};
   std::string cluster_warning_, limit_warning_, report_warning_;
 };
 

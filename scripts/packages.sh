@@ -151,7 +151,7 @@ conda_packages() {
 missing_packages() {
   local package reason
   while read -r package reason; do
-    dpkg-query -W -f='${Status}' "$package" 2>/dev/null | grep -q '^install ok installed' ||
+    dpkg-query -W -f='${Status}' "$package" 2>/dev/null | grep -q ' ok installed$' ||
       echo "$package $reason"
   done
 }
@@ -191,9 +191,10 @@ ensure_packages() {
   fi
   as_root+=(env DEBIAN_FRONTEND=noninteractive)
   names=$(printf '%s\n' "$missing" | cut -d' ' -f1)
+  # One broken source fails the update, even if none of these packages comes from it.
+  "${as_root[@]}" apt-get update -q || echo "apt-get update failed; trying the existing package lists." >&2
   # shellcheck disable=SC2086  # one argument per name
-  "${as_root[@]}" apt-get update -q &&
-    "${as_root[@]}" apt-get install -y -q --no-remove --no-install-recommends $names
+  "${as_root[@]}" apt-get install -y -q --no-remove --no-install-recommends $names
 }
 
 # The options with which every script configures a new build. On Debian 12 with its own compiler,

@@ -166,7 +166,7 @@ class Node:
 @functools.cache
 def port_locks():
     """A file with one byte lock per port, so that no other test program takes the ports of a node that is down."""
-    path = pathlib.Path(tempfile.gettempdir()) / f"ouro-ports-{os.getuid()}.lock"
+    path = f"/tmp/ouro-ports-{os.getuid()}.lock"  # not in TMPDIR, which each run of scripts/test has for itself
     return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600)
 
 

@@ -85,7 +85,7 @@ def main(command: list[str]) -> int:
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(OPEN_FILES, hard)), hard))
     with tempfile.TemporaryDirectory(prefix="ouro-", dir=temporary_root()) as scratch:
-        os.chmod(scratch, 0o755)  # a server that a test starts may change its user
+        os.chmod(scratch, 0o1777)  # a server that a test starts may change its user
         try:
             return wait_for(subprocess.Popen(command, env=environment(scratch)))
         finally:

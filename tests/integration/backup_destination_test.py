@@ -47,19 +47,29 @@ class DestinationTest(BackupTest):
         self.assertEqual({path.stat().st_mode & 0o077 for path in destination.rglob("*")}, {0})
         self.assertIn("Input/output error", self.failure(1, "create", destination, *self.flags, **self.share("EIO")))
 
-    @unittest.skipUnless(os.geteuid() == 0, "needs root")
-    def test_root_writes_as_the_owner_of_the_destination(self):
+    def check_that_root_writes_as_the_owner(self, parent_mode):
         destination, private, owner = self.root / "backups", self.root / "private", 65534
-        self.root.chmod(0o755)
+        self.root.chmod(parent_mode)
         destination.mkdir()
         private.mkdir(0o700)
         os.chown(destination, owner, owner)
         self.backup("create", destination, *self.flags)
+        self.backup("restore", destination, "--bucket", "b", "--as", "copy", *self.flags)
         self.assertEqual({path.stat().st_uid for path in destination.rglob("*")}, {owner})
         (destination / "locks").rmdir()
-        (destination / "locks").symlink_to(private)
-        os.lchown(destination / "locks", owner, owner)
-        self.assertIn("Permission denied", self.failure(7, "create", destination, *self.flags))
+        for target in (private, "../private"):
+            (destination / "locks").symlink_to(target)
+            os.lchown(destination / "locks", owner, owner)
+            self.assertRegex(self.failure(7, "create", destination, *self.flags), "backups/locks/.*Permission denied")
+            (destination / "locks").unlink()
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root")
+    def test_root_writes_as_the_owner_of_the_destination(self):
+        self.check_that_root_writes_as_the_owner(0o755)
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root")
+    def test_root_writes_as_an_owner_who_cannot_use_the_same_path(self):
+        self.check_that_root_writes_as_the_owner(0o700)
 
     def test_a_prune_of_a_shared_destination_needs_to_know_its_cluster(self):
         destination, (_, other_flags) = self.root / "shared", self.single_node("n2")

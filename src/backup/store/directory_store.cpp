@@ -2,9 +2,11 @@
 
 #include "backup/format/envelope.hpp"
 #include "net/disk/network_share.hpp"
+#include "net/disk/posix_file.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/system_random.hpp"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/fsuid.h>
 #include <sys/stat.h>
@@ -13,7 +15,9 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <optional>
 #include <system_error>
+#include <utility>
 
 namespace ouro::backup {
 namespace {
@@ -56,22 +60,29 @@ Result<std::vector<std::string>> list_files(const std::string& root, const std::
 /// to root's files.
 class ActingAsOwner {
  public:
-  ActingAsOwner(const std::string& root, const std::string& name) {
+  ActingAsOwner(const std::string& root, const std::string& name) : directory_(root) {
+    if (::geteuid() != 0) return;
     struct stat owner {};
-    if (::geteuid() != 0 || ::stat(root.c_str(), &owner) != 0) return;
-    fs::path path = root;
+    opened_.emplace(::open(root.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+    if (::fstat(opened_->get(), &owner) != 0) return;
     for (const fs::path& part : fs::path(name).parent_path()) {
-      struct stat info {};
-      path /= part;
-      if (!S_ISDIR(owner.st_mode) || ::lstat(path.c_str(), &info) != 0) break;
-      owner = info;
+      net::FileDescriptor next(
+          ::openat(opened_->get(), part.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
+      if (::fstat(next.get(), &owner) != 0 || !S_ISDIR(owner.st_mode)) break;
+      opened_.emplace(std::move(next));
+      directory_ += "/" + part.string();
     }
     if (owner.st_uid == 0) return;
     acting_ = true;
     ::setfsgid(owner.st_gid);
     ::setfsuid(owner.st_uid);
-    // An owner who cannot reach the destination does not use it.
-    if (::stat(root.c_str(), &owner) != 0) stop();
+    if (::stat(root.c_str(), &owner) == 0) return;
+    // The owner may use another path, such as a bind mount. This one skips the directories above.
+    std::string alias = fmt::format("/proc/self/fd/{}", opened_->get());
+    if (::stat(alias.c_str(), &owner) == 0)
+      alias_ = std::move(alias);
+    else
+      stop();  // /proc is not mounted, or the file system admits only root
   }
   ~ActingAsOwner() {
     if (acting_) stop();
@@ -79,12 +90,29 @@ class ActingAsOwner {
   ActingAsOwner(const ActingAsOwner&) = delete;
   ActingAsOwner& operator=(const ActingAsOwner&) = delete;
 
+  /// The path by which the owner reaches `path`, which is `root`/`name`.
+  std::string reachable(const std::string& path) const {
+    return alias_.empty() ? path : alias_ + path.substr(directory_.size());
+  }
+
+  /// Undoes reachable() in the message.
+  Error with_given_paths(Error error) const {
+    if (alias_.empty()) return error;
+    for (std::size_t at = error.message.find(alias_); at != std::string::npos;
+         at = error.message.find(alias_, at + directory_.size()))
+      error.message.replace(at, alias_.size(), directory_);
+    return error;
+  }
+
  private:
   static void stop() {
     ::setfsuid(0);
     ::setfsgid(::getegid());
   }
 
+  std::string directory_;  // the last one on the way to `name` that exists, before any link
+  std::optional<net::FileDescriptor> opened_;  // directory_
+  std::string alias_;                          // of directory_, if the owner needs one
   bool acting_ = false;
 };
 
@@ -101,17 +129,18 @@ Result<std::string> DirectoryStore::get(const std::string& name) {
 
 Status DirectoryStore::put(const std::string& name, const std::string& bytes) {
   net::PosixFileSystem files;
-  const std::string path = root_ + "/" + name;
   const ActingAsOwner owner(root_, name);
+  const std::string path = owner.reachable(root_ + "/" + name);
   // Two runs can write the same object at once.
   const std::string partial =
       fmt::format("{}{}{:016x}", path, partial_marker, net::SystemRandom().next());
   Status status = net::create_directories_without_chmod(directory_of(path));
   if (status) status = net::write_file_without_chmod(partial, bytes);
   if (status) status = files.rename(partial, path);
-  if (status) return net::sync_directory_if_supported(directory_of(path));
+  if (status) status = net::sync_directory_if_supported(directory_of(path));
+  if (status) return status;
   static_cast<void>(files.remove(partial));  // prune deletes it otherwise
-  return status;
+  return owner.with_given_paths(status.error());
 }
 
 Status DirectoryStore::remove(const std::string& name) {

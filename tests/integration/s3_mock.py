@@ -99,12 +99,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class Mock(http.server.ThreadingHTTPServer):
     """Serves one bucket that has Object Lock. `rule(request)` may return a response in place of the usual one."""
 
-    def __init__(self):
+    def __init__(self, tls=None):
         super().__init__(("127.0.0.1", 0), Handler)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.objects, self.requests, self.sts_forms = {}, [], []
         self.rule = lambda request: None
         self.base_path = ""
-        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
 
     def handle_error(self, *_):

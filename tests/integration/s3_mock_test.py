@@ -4,6 +4,8 @@ import os
 import pathlib
 import shutil
 import socket
+import ssl
+import subprocess
 import tempfile
 import threading
 import time
@@ -47,8 +49,8 @@ class MockTest(BackupTest):
         self.environment = {**s3_mock.without_aws_settings(self.root), "AWS_ENDPOINT_URL": self.s3.url}
         self.write(".aws/credentials", profile("default", "first"))
 
-    def start_mock(self):
-        mock = s3_mock.Mock()
+    def start_mock(self, tls=None):
+        mock = s3_mock.Mock(tls)
         self.addCleanup(mock.server_close)
         self.addCleanup(mock.shutdown)
         return mock
@@ -174,6 +176,58 @@ class MockTest(BackupTest):
             agent.rule = lambda request, fixed=response: fixed
             self.assertIn(text, self.failure(7, "list", DESTINATION))
         self.assertEqual((len(agent.requests), self.s3.requests), (3, []))
+
+    def follow(self):
+        """Starts a follower. Returns a function that waits for a condition on its messages, and fails if it exits."""
+        self.node.ask("PUT", "/v1/buckets/followed", json.dumps({"history": 3600}))
+        self.addCleanup(self.node.ask, "DELETE", "/v1/buckets/followed")
+        log = self.root / "log"
+        with log.open("w") as stream:
+            process = subprocess.Popen([cluster.OURO, "backup", "follow", DESTINATION, "--interval", "1s", *self.flags],
+                                       stderr=stream, env={**os.environ, **self.environment})
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+
+        def runs_until(holds):
+            cluster.wait_until(lambda: holds(log.read_text()) or process.poll() is not None, 60, log.read_text, 0.1)
+            self.assertIsNone(process.poll(), log.read_text())
+        runs_until(lambda messages: "took base backup" in messages)
+        return runs_until
+
+    def assert_log_continues(self, runs_until):
+        before = set(self.s3.objects)
+        fill(self.node, "followed", 1)
+        runs_until(lambda _: any(name.startswith("prod/log") for name in set(self.s3.objects) - before))
+
+    def test_a_missing_token_file_stops_a_follower_only_at_its_start(self):
+        self.use_web_identity()
+        self.failure(2, "follow", DESTINATION, *self.flags, AWS_WEB_IDENTITY_TOKEN_FILE=str(self.root / "absent"))
+        runs_until = self.follow()
+        (self.root / "token").unlink()
+        self.s3.rule = lambda request: error(400, "ExpiredToken") if request.access_key == "sts1" else None
+        runs_until(lambda messages: "cannot renew" in messages)
+        self.write("token", "")
+        runs_until(lambda messages: "is empty" in messages)
+        self.write("token", "s3cret.two")
+        self.assert_log_continues(runs_until)
+
+    def test_a_missing_ca_file_stops_a_follower_only_at_its_start(self):
+        certificate, key, ca_file = self.root / "s3.crt", self.root / "s3.key", self.root / "ca.crt"
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=s3", "-addext",
+                        "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate],
+                       check=True, capture_output=True)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(certificate, key)
+        self.s3 = self.start_mock(tls)
+        self.s3.rule = lambda request: (*self.s3.serve_bucket(request)[:2], {"Connection": "close"})
+        self.environment.update(AWS_ENDPOINT_URL=self.s3.url, AWS_CA_BUNDLE=str(ca_file))
+        self.failure(2, "follow", DESTINATION, *self.flags)
+        shutil.copy(certificate, ca_file)
+        runs_until = self.follow()
+        ca_file.unlink()
+        runs_until(lambda messages: "retrying" in messages)
+        shutil.copy(certificate, ca_file)
+        self.assert_log_continues(runs_until)
 
     def test_an_endpoint_with_a_path_works_in_both_addressing_styles(self):
         self.s3.base_path = "/object store/v1"

@@ -140,6 +140,9 @@ class S3Store final : public ObjectStore {
       // Corruption means a damaged object to the callers, and a garbled response is not one.
       if (!response && response.error().code == ErrorCode::corruption)
         return Error{ErrorCode::io, response.error().message};
+      // A CA file that has worked before is being replaced. Each new connection reads it.
+      if (!response && authenticated_ && net::is_tls_file_error(response.error()))
+        return Error{ErrorCode::unreachable, response.error().message};
       if (!response) return response.error();
       if (response->status == 200 || response->status == 204) {
         authenticated_ = true;

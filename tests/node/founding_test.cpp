@@ -126,6 +126,28 @@ TEST_CASE("bootstrap-expect needs all its nodes, in any order; a later node join
   CHECK(*status(*cluster.state(m1), cluster.id_of(fourth)) == cluster::MemberStatus::staged);
 }
 
+TEST_CASE("founders agree although each ballot takes several seconds", "[founding]") {
+  for (std::uint64_t seed = 1; seed <= 24; ++seed) {
+    CAPTURE(seed);
+    SimCluster cluster(seed, stopped(2 + seed % 4, expecting));
+    for (const NodeId machine : cluster.nodes()) {
+      for (const NodeId other : cluster.nodes())
+        cluster.network().set_round_trip(machine, other, 800ms);
+      cluster.start(machine);
+      cluster.scheduler().run_for(seed * 50ms);
+    }
+    cluster.scheduler().run_for(45s);
+    kill_all(cluster);
+    bool founded = false;
+    for (const NodeId machine : cluster.nodes())
+      cluster.offline(machine, [&](engine::Db& meta) {
+        const auto identity = cluster::read_identity(meta, system_table);
+        founded = founded || (identity && identity->has_value());
+      });
+    CHECK(founded);
+  }
+}
+
 TEST_CASE("founders that lose power at any write end in one cluster", "[founding]") {
   for (const NodeId victim : {m1, m2}) {
     bool founded = false;

@@ -22,8 +22,10 @@ constexpr Duration founder_poll_interval = 300ms;
 constexpr Duration joiner_poll_interval = 1s;
 /// A majority waits this long for the other founders, one of which may hold the cluster's data.
 constexpr Duration majority_delay = 3s;
-/// Founders propose in the order of their instances, this far apart, so that ballots rarely clash.
-constexpr Duration proposer_spacing = 1s;
+/// A failed ballot has taken at least one round trip. A rival needs up to five: two to end its own
+/// ballot, one to probe, and two for the next ballot.
+constexpr int round_trips_per_turn = 5;
+constexpr Duration proposer_spacing_max = round_trips_per_turn * stranger_time_max;
 constexpr std::ptrdiff_t proposer_rank_max = 5;
 constexpr Duration waiting_log_interval = 10s;
 constexpr std::size_t callers_max = 256;
@@ -175,7 +177,7 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_founding() {
   if (step.cluster_seen)
     if (const Status stored = store_flag(&FoundingRecord::cluster_seen); !stored)
       co_return stored.error();
-  if (step.action != FoundingStep::Action::propose) quorum_since_.reset();
+  if (step.action != FoundingStep::Action::propose) turns_begin_.reset();
 
   switch (step.action) {
     case FoundingStep::Action::wait:
@@ -204,14 +206,14 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_founding() {
 
 Task<Bootstrapper::Outcome> Bootstrapper::try_proposing(FoundingStep step) {
   const Instant now = loop_.clock().now();
-  const Instant since = quorum_since_.value_or(now);
-  quorum_since_ = since;
+  const Instant since = turns_begin_.value_or(now);
+  turns_begin_ = since;
   const auto rank = std::ranges::count_if(step.peers, [this](const PeerReport& report) {
     return report.peer.registration.instance < record_.instance;
   });
   const bool all_present = step.peers.size() + 1 == founder_count(parts_.config);
   const Duration delay =
-      std::min(rank, proposer_rank_max) * proposer_spacing + (all_present ? 0s : majority_delay);
+      std::min(rank, proposer_rank_max) * proposer_spacing_ + (all_present ? 0s : majority_delay);
   if (now < since + delay) co_return Outcome();
 
   const bool alone = step.peers.empty();
@@ -219,6 +221,11 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_proposing(FoundingStep step) {
   if (!chosen && (alone || chosen.error().code != ErrorCode::invalid_argument))
     co_return chosen.error();
   if (!chosen || !*chosen) {
+    // Founders that retry at once can preempt each other indefinitely, so they take turns again.
+    const Instant failed = loop_.clock().now();
+    turns_begin_ = failed;
+    proposer_spacing_ = std::clamp<Duration>(round_trips_per_turn * (failed - now),
+                                             proposer_spacing_, proposer_spacing_max);
     log_waiting(chosen ? "the initial members have not agreed yet" : chosen.error().message);
     co_return Outcome();
   }

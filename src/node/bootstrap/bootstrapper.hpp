@@ -58,8 +58,10 @@ class Bootstrapper final : private PeerHandler {
   FoundingVoter voter_;
   std::unique_ptr<Timer> timer_;
   std::vector<Seed> callers_;  // peers that probed this node and may not be configured here
-  std::optional<Instant> quorum_since_;
-  Duration probe_timeout_ = std::chrono::seconds(2);  // grows while founders respond too late
+  // From this time, founders propose in the order of their instances, so that ballots rarely clash.
+  std::optional<Instant> turns_begin_;
+  Duration proposer_spacing_ = std::chrono::seconds(1);  // grows if slow ballots fail
+  Duration probe_timeout_ = std::chrono::seconds(2);     // grows while founders respond too late
   Boot boot_ = 0;
   std::string logged_reason_;
   Instant logged_at_{};

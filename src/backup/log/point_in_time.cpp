@@ -1,6 +1,7 @@
 #include "backup/log/point_in_time.hpp"
 
 #include "backup/log/log_catalog.hpp"
+#include "backup/operations/bucket_types.hpp"
 #include "backup/operations/catalog.hpp"
 #include "backup/operations/restore_tables.hpp"
 #include "base/coding.hpp"
@@ -9,6 +10,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <numeric>
 #include <set>
 #include <utility>
@@ -75,6 +77,33 @@ Status check_earlier_logs(Repository& repository, const LogObject& head,
                   own.base, ours->summary.keys, earlier.base)};
 }
 
+/// The base of the last interval that begins by `time`, or else of the first. Empty without one.
+std::string nearest_base(const BucketLog& log, WallTime time) {
+  std::string base;
+  for (const LogInterval& interval : log.intervals)
+    if (interval.to != 0 && (base.empty() || interval.from <= time)) base = interval.base;
+  return base;
+}
+
+/// Forgets the buckets from which no table can be restored. The head does not have their types.
+Status keep_table_buckets(Repository& repository, LogObject& head, WallTime time) {
+  std::map<std::string, std::set<std::string>> names_by_base;
+  std::erase_if(head.buckets,
+                [time](const auto& entry) { return nearest_base(entry.second, time).empty(); });
+  for (const auto& [name, log] : head.buckets) names_by_base[nearest_base(log, time)].insert(name);
+  for (const auto& [id, names] : names_by_base) {
+    const Result<Manifest> base = repository.read_manifest(manifest_name(id));
+    if (!base && !is_unusable(base.error())) return base.error();
+    if (!base) continue;  // an error only if the replay needs it
+    for (const BucketBackup& bucket : base->buckets)
+      if (names.contains(bucket.info.name) && !holds_tables(bucket.info))
+        head.buckets.erase(bucket.info.name);
+  }
+  if (!head.buckets.empty()) return {};
+  return Error{ErrorCode::not_found,
+               "the log has no restorable bucket with tables; nothing was changed. Omit --at"};
+}
+
 Error broken_log(const std::string& what) {
   return {ErrorCode::corruption, what +
                                      "; nothing was changed. Choose a time before that part of the "
@@ -84,8 +113,11 @@ Error broken_log(const std::string& what) {
 }  // namespace
 
 Result<Manifest> PointInTime::open(const ClusterInfo& target, RestoreJournal& journal) {
-  const Result<LogObject> head = choose_log(target, journal);
+  Result<LogObject> head = choose_log(target, journal);
   if (!head) return head.error();
+  if (!options_.table.empty() && options_.buckets.empty())
+    if (const Status kept = keep_table_buckets(repository_, *head, *options_.at); !kept)
+      return kept.error();
   const auto replays = plan_replay(*head, options_.buckets, *options_.at);
   if (!replays) return replays.error();
   journal.at = *options_.at;
@@ -108,6 +140,9 @@ Result<Manifest> PointInTime::open(const ClusterInfo& target, RestoreJournal& jo
   if (selected) selected = select_table(*std::move(selected), options_);
   if (!selected) return selected.error();
   manifest->buckets = *std::move(selected);
+  if (!options_.table.empty())
+    for (Source& source : sources_)
+      source.selected = source.replay.bucket == manifest->buckets.front().info.name;
   repository_.set_overlay([this](const Chunk& chunk) { return read_part(chunk); });
   return manifest;
 }
@@ -116,7 +151,8 @@ std::vector<RestoredPoint> PointInTime::points() const {
   std::vector<RestoredPoint> points;
   points.reserve(sources_.size());
   for (const Source& source : sources_)
-    points.push_back({source.replay.bucket, source.replay.time, source.complete_to});
+    if (source.selected)
+      points.push_back({source.replay.bucket, source.replay.time, source.complete_to});
   return points;
 }
 

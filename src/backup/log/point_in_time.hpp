@@ -33,7 +33,7 @@ class PointInTime {
   /// not_found if the time is not restorable; corruption if a part of the log is damaged or
   /// missing.
   Result<Manifest> open(const ClusterInfo& target, RestoreJournal& journal);
-  /// Of the buckets that open() has read.
+  /// Of the buckets that open() has returned.
   std::vector<RestoredPoint> points() const;
 
  private:
@@ -43,7 +43,8 @@ class PointInTime {
     std::vector<Segment> segments{};  // of its base
     const MasterKey* key = nullptr;   // likewise
     WallTime complete_to = 0;
-    bool done = false;  // later objects have no change up to its time
+    bool done = false;     // later objects have no change up to its time
+    bool selected = true;  // false if it was only searched for a table
   };
   struct Part {
     std::size_t source = 0;

@@ -2,6 +2,7 @@
 import datetime
 import json
 import os
+import signal
 import subprocess
 import time
 
@@ -31,9 +32,9 @@ class ContinuousBackup(BackupTest):
     def create(self, bucket, **properties):
         self.ok("PUT", f"/v1/buckets/{bucket}", {"history": 3600, **properties})
 
-    def follow(self, *buckets):
+    def follow(self, *buckets, stderr=None):
         command = [cluster.OURO, "backup", "follow", *self.where, "--interval", "1s", "--lock-ttl", "12", *self.flags]
-        process = subprocess.Popen(command, env={**os.environ, **self.environment})
+        process = subprocess.Popen(command, env={**os.environ, **self.environment}, stderr=stderr)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         self.await_log(0, buckets)
@@ -58,6 +59,21 @@ class ContinuousBackup(BackupTest):
 
     def restore(self, at, *options):
         return self.backup("restore", *self.where, "--at", at, *options, *self.flags)
+
+    def follow_encrypted(self, bucket):
+        """The follower, its key file, and the file with its messages."""
+        key, messages = self.root / "key", self.root / "messages"
+        self.keygen(key)
+        self.where += ["--key-file", key]
+        self.create(bucket, conflict="strong", shards=1)
+        with messages.open("wb") as stderr:
+            return self.follow(bucket, stderr=stderr), key, messages
+
+    def keygen(self, *arguments):
+        self.assertEqual(run_ouro("encryption", "keygen", *arguments).returncode, 0)
+
+    def await_message(self, messages, text, count=1):
+        wait_until(lambda: messages.read_text().count(text) >= count, 60, text, interval=0.2)
 
     def test_every_kind_of_bucket_returns_to_a_time_and_regains_its_missing_keys(self):
         kinds = {"strong": {"conflict": "strong", "shards": 4}, "plain": {}, "docs": {"type": "document"},
@@ -140,6 +156,76 @@ class ContinuousBackup(BackupTest):
         call("DeleteTable")
         self.restore(text_of(before), "--table", "orders", "--as", "copy")
         self.assertEqual(call("Scan", TableName="copy")["Items"], [item])
+
+    def test_a_table_is_restored_to_a_time_that_a_bucket_without_tables_lacks(self):
+        for bucket in ("dynamodb", "more"):
+            self.create(bucket, conflict="strong", type="dynamodb", shards=1)
+        self.create("other")
+        self.ok("POST", "/", {"TableName": "orders", "BillingMode": "PAY_PER_REQUEST",
+                              "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+                              "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]},
+                {"X-Amz-Target": "DynamoDB_20120810.CreateTable", "Content-Type": "application/x-amz-json-1.0"})
+        buckets = ("dynamodb", "more", "other")
+        follower = self.follow(*buckets)
+        follower.send_signal(signal.SIGSTOP)
+        truncated = run_ouro("bucket", "truncate", "other", "--yes", *self.flags)
+        self.assertEqual(truncated.returncode, 0, truncated.stderr)
+        gap = self.now()
+        follower.send_signal(signal.SIGCONT)
+        self.await_log(gap, buckets)
+        self.assertIn("bucket other", self.failure(3, "restore", *self.where, *self.flags, "--at", text_of(gap)))
+        for options in (["--as", "copy"], ["--only-missing"]):
+            report = self.restore(text_of(gap), "--table", "orders", *options)
+            self.assertEqual([point["bucket"] for point in report["points"]], ["dynamodb"])
+
+    def test_a_backup_under_a_rotated_key_is_a_base_that_needs_no_older_key(self):
+        follower, key, messages = self.follow_encrypted("b")
+        old = key.read_text()
+        self.node.put("early", "v", bucket="b")
+        self.keygen("--rotate", key)
+        self.await_log(self.now() + 2_000_000, ["b"])
+        self.assertEqual(self.restore("latest", "--only-missing")["existing"], 1)
+        self.backup("create", *self.where, *self.flags)
+        self.await_message(messages, "is restorable from", 2)
+        self.node.put("late", "v", bucket="b")
+        before = self.now()
+        self.backup("prune", *self.where, "--keep", "1")
+        self.assertIn(old, key.read_text())
+        os.truncate(key, key.read_text().index(old))
+        self.await_log(before, ["b"])
+        follower.terminate()
+        self.assertEqual(follower.wait(30), 0)
+        self.assertEqual(self.restore(text_of(before), "--as", "copy")["keys"], 2)
+        self.assertNotIn("warning", messages.read_text())
+        self.assertEqual(messages.read_text().count("taking a base"), 1)
+
+    def test_a_follower_outlasts_a_rotation_while_the_cluster_is_down(self):
+        server = cluster.Process("n2", self.root / "n2")
+        self.addCleanup(server.stop)
+        server.start()
+        self.node, self.flags = server.node, ["--node", f"127.0.0.1:{server.node.port}"]
+        _, key, messages = self.follow_encrypted("b")
+        server.stop()
+        self.keygen("--rotate", key)
+        self.await_message(messages, "the key file has changed")
+        self.await_message(messages, "trying again")
+        server.start()
+        self.await_log(self.now(), ["b"])
+
+    def test_a_follower_keeps_its_key_while_the_key_file_is_unusable(self):
+        _, key, messages = self.follow_encrypted("b")
+        self.where[-1] = saved = key.rename(self.root / "saved")
+        self.await_message(messages, "No such file")
+        self.keygen(key)
+        self.await_message(messages, "lacks that key")
+        key.write_text("plain\n" + saved.read_text())
+        self.await_message(messages, "no key for encrypting")
+        key.write_text(saved.read_text()[:-10])
+        self.await_message(messages, "not a 256-bit key")
+        self.node.put("k", "v", bucket="b")
+        self.await_log(self.now() + 2_000_000, ["b"])
+        self.assertEqual(self.restore("latest", "--as", "copy")["keys"], 1)
+        self.assertEqual(messages.read_text().count("not a 256-bit key"), 1)
 
     def test_the_log_of_a_rebuilt_cluster_does_not_hide_that_of_the_lost_one(self):
         self.create("b", conflict="strong", shards=1)

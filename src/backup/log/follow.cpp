@@ -25,6 +25,7 @@ class BackgroundEnvironment final : public Environment {
   explicit BackgroundEnvironment(Environment& process) : process_(process) {}
 
   void stop() { stopped_ = true; }
+  void resume() { stopped_ = false; }
 
   std::uint64_t next() override { return process_.next(); }
   Duration elapsed() override { return process_.elapsed(); }
@@ -42,14 +43,29 @@ class BackgroundEnvironment final : public Environment {
 /// A base backup can take hours, so it has a thread of its own, and so has its lock.
 class FollowRun {
  public:
-  FollowRun(Cluster& cluster, Repository& repository, const FollowOptions& options)
+  FollowRun(Cluster& cluster, Repository& repository, const FollowOptions& options,
+            KeyRotation* keys)
       : cluster_(cluster),
         repository_(repository),
         options_(options),
+        keys_(keys),
         environment_(repository.environment()),
         bases_(repository, environment_) {}
 
   Status run() {
+    while (true) {
+      Status status = run_until_rotation();
+      environment_.resume();
+      if (!status || environment_.interrupted() || keys_ == nullptr || !keys_->apply())
+        return status;
+      environment_.notify("the key file has changed; encrypting with key " +
+                          key_id_text(keys_->keys().active_id()));
+    }
+  }
+
+ private:
+  /// A backup has a single key, so a rotation also stops the one that is running.
+  Status run_until_rotation() {
     return run_parallel(3, 3, [this](std::size_t task, const auto&) {
       Status status;
       if (task == 0) status = follow();
@@ -60,7 +76,6 @@ class FollowRun {
     });
   }
 
- private:
   Status follow() {
     while (true) {
       Status status = follow_until_error();
@@ -83,6 +98,7 @@ class FollowRun {
       return environment_.interrupted() ? Status() : opened;
     started_ = true;
     while (!environment_.interrupted()) {
+      if (keys_ != nullptr && keys_->poll(environment_)) break;
       const Duration next =
           environment_.elapsed() + std::min(options_.interval, follower_poll_interval);
       const Result<bool> more = follower.poll();
@@ -155,6 +171,7 @@ class FollowRun {
   Cluster& cluster_;
   Repository& repository_;
   const FollowOptions& options_;
+  KeyRotation* keys_;
   BackgroundEnvironment environment_;
   Repository bases_;
   Duration pause_ = follow_retry_min;  // before the next follower
@@ -164,8 +181,9 @@ class FollowRun {
 
 }  // namespace
 
-Status follow_changes(Cluster& cluster, Repository& repository, const FollowOptions& options) {
-  return FollowRun(cluster, repository, options).run();
+Status follow_changes(Cluster& cluster, Repository& repository, const FollowOptions& options,
+                      KeyRotation* keys) {
+  return FollowRun(cluster, repository, options, keys).run();
 }
 
 }  // namespace ouro::backup

@@ -58,13 +58,12 @@ Result<std::shared_ptr<const Keyring>> load_backup_keys(const std::string& file)
 
 /// Opens the destination, runs `operation(repository, environment)` and prints its result.
 template <class Operation>
-int run_on_destination(const BackupArguments& arguments, const Operation& operation) {
-  const auto keys = load_backup_keys(arguments.key_file);
-  if (!keys) return print_backup_error(keys.error());
+int run_with_keys(const BackupArguments& arguments, const Keyring* keys,
+                  const Operation& operation) {
   ProcessEnvironment process;
   const auto store = open_destination(arguments.destination, process);
   if (!store) return print_backup_error(store.error());
-  backup::Repository repository(**store, process, keys->get(),
+  backup::Repository repository(**store, process, keys,
                                 std::chrono::seconds(arguments.lock_ttl_seconds));
   std::optional<decltype(operation(repository, process))> result;
   process.run(&repository.lock(), [&] { result.emplace(operation(repository, process)); });
@@ -73,6 +72,13 @@ int run_on_destination(const BackupArguments& arguments, const Operation& operat
     return done;
   else
     return print_report(**result, arguments.reach.json);
+}
+
+template <class Operation>
+int run_on_destination(const BackupArguments& arguments, const Operation& operation) {
+  const auto keys = load_backup_keys(arguments.key_file);
+  if (!keys) return print_backup_error(keys.error());
+  return run_with_keys(arguments, keys->get(), operation);
 }
 
 int tell_cluster_error(const Error& error) {
@@ -120,10 +126,15 @@ int run_backup_follow(BackupArguments& arguments) {
   options.on_base = [&](const backup::Summary& base) {
     if (base.missed_regions.empty()) record_last_backup(arguments.reach, base, destination);
   };
-  return run_on_destination(arguments, [&](backup::Repository& repository, ProcessEnvironment&) {
+  const auto read_keys = [&] { return load_backup_keys(arguments.key_file); };
+  const auto keys = read_keys();
+  if (!keys) return print_backup_error(keys.error());
+  const auto rotation = *keys ? std::make_unique<backup::KeyRotation>(**keys, read_keys) : nullptr;
+  const auto follow = [&](backup::Repository& repository, ProcessEnvironment&) {
     const Status keyed = check_active_key(arguments, repository);
-    return keyed ? backup::follow_changes(**cluster, repository, options) : keyed;
-  });
+    return keyed ? backup::follow_changes(**cluster, repository, options, rotation.get()) : keyed;
+  };
+  return run_with_keys(arguments, rotation ? &rotation->keys() : nullptr, follow);
 }
 
 Result<BackupListing> list_destination(backup::Repository& repository,
@@ -243,7 +254,9 @@ CLI::App& add_backup_command(CLI::App& group, BackupArguments& arguments, const 
 CLI::AsNumberWithUnit backup_time_in_seconds() {
   const std::map<std::string, std::uint64_t> units{{"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86'400}};
   // The unit is required and case-sensitive: 7 is not seven seconds, and 6M is not six minutes.
-  return CLI::AsNumberWithUnit(units, CLI::AsNumberWithUnit::UNIT_REQUIRED, "TIME");
+  CLI::AsNumberWithUnit seconds(units, CLI::AsNumberWithUnit::UNIT_REQUIRED);
+  seconds.description("");  // or the help shows it
+  return seconds;
 }
 
 /// Those of create that follow has too.
@@ -283,6 +296,7 @@ void add_backup_follow(CLI::App& group, Chosen& chosen) {
   command
       .add_option("--interval", arguments->interval_seconds,
                   "Time between writes to the destination, 1s to 2m; 10s by default")
+      ->type_name("TIME")
       ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{120}))
       ->transform(backup_time_in_seconds());
   add_create_options(command, arguments);
@@ -388,6 +402,7 @@ void add_backup_prune(CLI::App& group, Chosen& chosen) {
   command
       .add_option("--keep-within", arguments->prune.keep_within_seconds,
                   "Also keep the backups within this time of the cluster's newest: 36h, 30d")
+      ->type_name("TIME")
       ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{36'500} * 86'400))
       ->transform(backup_time_in_seconds());
   command.add_flag("--dry-run", arguments->prune.dry_run, "Show what would be deleted");

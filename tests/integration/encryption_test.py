@@ -75,6 +75,13 @@ class EncryptionTest(unittest.TestCase):
         self.server.stop()
         self.assertEqual(leaks(self.server.directory), [])
 
+    def test_the_command_for_the_other_survivors_has_the_key_file(self):
+        self.server.start(*self.with_key)
+        self.server.stop()
+        printed = self.ouro("cluster", "recover", self.server.directory, "--lead", "--from-backup", "--yes",
+                            *self.with_key)
+        self.assertIn(" ".join(self.with_key), printed)
+
     def test_hints_and_strong_buckets_are_encrypted(self):
         demo = cluster.Cluster(self.root / "demo", 3, {"OURO_ENCRYPTION_KEY_FILE": str(self.key_file)})
         self.addCleanup(demo.stop)

@@ -45,8 +45,9 @@ class Command:
         self.below = set(re.findall(r"^  ([a-z][\w-]*) ", rest, re.M)) if has_more else set()
         self.needed = {word for word in words if word.startswith("--")}
         self.most = 99 if "..." in usage.removesuffix("[OPTION]...") else len(words) - has_more - 2 * len(self.needed)
+        self.labels = re.findall(r"^  (-.*?)(?:  |$)", options, re.M)
         self.options = {}  # and whether a value follows
-        for line in re.findall(r"^  (-.*?)(?:  |$)", options, re.M):
+        for line in self.labels:
             parts = line.replace(",", "").split()
             self.options.update({part: not parts[-1].startswith(("-", "[")) for part in parts if part.startswith("-")})
 
@@ -85,6 +86,15 @@ class Told(unittest.TestCase):
         if arguments and not command.needed <= given:
             return f"it needs {command.needed - given}"
         return None
+
+    def test_no_option_shows_the_name_of_its_validator(self):
+        def labels(*path):
+            yield from self.command(*path).labels
+            for word in self.command(*path).below - {"ouro"}:
+                yield from labels(*path, word)
+
+        validator = re.compile(r":(U?INT|FLOAT|NUMBER|FILE|DIR|PATH|POSITIVE|NONNEGATIVE|\{)")
+        self.assertEqual(set(filter(validator.search, labels())), set())
 
     def test_every_command_that_people_are_told_to_type_exists(self):
         told = []

@@ -18,8 +18,8 @@ std::string joined(const std::vector<std::string>& parts, std::string_view betwe
 
 /// CLI11 puts what a value is checked for behind its type: "TEXT:{a,b}", "UINT:INT in [1 - 9]".
 std::pair<std::string, std::vector<std::string>> value_of(const CLI::Option& option) {
-  constexpr std::array<std::string_view, 6> checks{":{",         ":UINT [TIME]", ":INT in [",
-                                                   ":UINT in [", ":POSITIVE",    ":NONNEGATIVE"};
+  constexpr std::array<std::string_view, 7> checks{
+      ":{", ":UINT [TIME]", ":INT in [", ":UINT in [", ":POSITIVE", ":NONNEGATIVE", ":FILE"};
   const std::string whole = option.get_type_name();
   std::size_t end = whole.size();
   for (const std::string_view check : checks) end = std::min(end, whole.find(check));

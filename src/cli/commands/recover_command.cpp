@@ -144,6 +144,8 @@ int lead(const RecoverCommand& command, Meta& meta, const node::Standing& standi
       "This node is now the only voter. Run this on every other {}, with its own directory:",
       command.from_backup ? "node" : "survivor"));
   std::vector<std::string> words{invoked_as(), "cluster", "recover", "DIR"};
+  const auto key_flags = server::master_key_flags({command.key_file, command.key_command});
+  words.insert(words.end(), key_flags.begin(), key_flags.end());
   if (command.from_backup) words.emplace_back("--from-backup");
   words.insert(words.end(), {"--follow", token});
   const int printed = print(shell_command(words) + "\n");

@@ -171,6 +171,37 @@ TEST_CASE("trimming, crashes and moves keep one bucket's cursors and never hide 
   }
 }
 
+TEST_CASE("the writes of a removed node are retained, counted once, and expire") {
+  Scene scene(1, 1);
+  Mirror mirror = scene.watched("kept", 1200);
+  mirror.values = true;
+  join_and_double(scene.cluster);
+  scene.pass(10s);
+  scene.fill("kept", 1200);  // more than one batch of the trimmer in each arc
+  const NodeId joined = scene.cluster.id_of(scene.cluster.nodes().back());
+  REQUIRE(scene.cluster.carry_out(first, cluster::StageLeave{joined}, 10s).has_value());
+  const auto plan = scene.cluster.plan(first, 10s);
+  REQUIRE(plan.has_value());
+  REQUIRE(scene.cluster.commit(first, plan->hash, 10s).has_value());
+  REQUIRE(scene.cluster.wait(2min, [&] { return !scene.cluster.state(first)->change; }));
+  scene.pass(5s);
+  const std::uint64_t bytes = scene.retained("kept").bytes;
+  const auto is_closed = [&] {
+    return scene.cluster.state(first)->closing.closed.up_to.contains(joined);
+  };
+  REQUIRE_FALSE(is_closed());
+  REQUIRE(scene.cluster.wait(5min, is_closed));
+  scene.pass(20s);
+  CHECK(scene.retained("kept").bytes == bytes);
+  scene.cluster.kill(first);
+  scene.cluster.start(first);
+  scene.pass(20s);
+  CHECK(scene.retained("kept").bytes == bytes);
+  CHECK(scene.becomes_exact(mirror));
+  scene.pass(25min);
+  CHECK(scene.retained("kept").bytes == 0);
+}
+
 TEST_CASE("a node reports what it retains of each bucket") {
   Scene scene(1, 1);
   scene.watched("quiet");

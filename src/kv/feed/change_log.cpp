@@ -1,6 +1,7 @@
 #include "kv/feed/change_log.hpp"
 
 #include "kv/model/closed_boots.hpp"
+#include "kv/model/exact_difference.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/storage/dot_log_reader.hpp"
 #include "kv/storage/summary_rows.hpp"
@@ -37,11 +38,11 @@ class NewsReader {
     if (!clock) return clock.error();
     ArcNews news;
     news.arc = at_.arc.arc;
-    const DotSet missing = clock->difference(told);
     if (order_.clocks_only) {
-      news.seen = missing;
+      news.seen = clock->difference(told);
       return news;
     }
+    const DotSet missing = exact_difference(*clock, told);
     if (const Status copied = check_copied(missing); !copied) return copied.error();
     for (const Interval& interval : missing.intervals()) {
       news.more = left_ == 0;
@@ -51,7 +52,7 @@ class NewsReader {
     }
     if (const Status added = add_unrelated(missing, news); !added) return added.error();
     for (auto& [key, dots] : keys_) news.keys.push_back({key, std::move(dots)});
-    if (!news.more && !closed_rest_.empty()) add_closed_rest(told, closed, news);
+    if (!news.more && !closed_rest_.empty()) add_closed_rest(*clock, told, closed, news);
     return news;
   }
 
@@ -112,9 +113,11 @@ class NewsReader {
     return {};
   }
 
-  void add_closed_rest(const DotSet& told, const cluster::ClosedBoots* closed,
+  void add_closed_rest(const DotSet& clock, const DotSet& told, const cluster::ClosedBoots* closed,
                        ArcNews& news) const {
     news.seen.add(closed_rest_);
+    // Feature level 1 can encode the rest of a removed node only together with its reported dots.
+    news.seen.add(clock.difference(told).intersection(told));
     if (closed == nullptr) return;
     DotSet writes = told;
     writes.add(news.others);

@@ -1,6 +1,7 @@
 #include "kv/feed/value_backlog.hpp"
 
 #include "base/check.hpp"
+#include "kv/model/exact_difference.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -63,8 +64,10 @@ void ValueBacklog::rewind(FeedCursor& cursor) const {
       cursor.listing = PartialListing{entry.arc, entry.position, *entry.listed_since};
   }
   for (const auto& [arc, dots] : undelivered)
-    if (std::optional<DotSet>& told = cursor.arcs.at(arc)) told->subtract(dots);
-  if (cursor.listing) cursor.listing->since.subtract(undelivered[cursor.listing->arc]);
+    if (std::optional<DotSet>& told = cursor.arcs.at(arc)) told = exact_difference(*told, dots);
+  if (cursor.listing)
+    cursor.listing->since =
+        exact_difference(cursor.listing->since, undelivered[cursor.listing->arc]);
 }
 
 bool ValueBacklog::has_listed_keys() const {

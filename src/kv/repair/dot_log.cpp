@@ -1,5 +1,6 @@
 #include "kv/repair/dot_log.hpp"
 
+#include "kv/model/exact_difference.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/partial_record.hpp"
 #include "kv/storage/dot_log_reader.hpp"
@@ -52,7 +53,7 @@ Result<LoggedRows> logged_rows(engine::Db& db, ArcId arc, const DotSet& dots,
       if (const Result<DataKey> key = parse_data_key(rows->value()))
         found.rows.back().bucket = bucket_hash(key->bucket);
       if (found.rows.size() < rows_max) continue;
-      found.rest.subtract(up_to(interval, change->dot));
+      found.rest = exact_difference(found.rest, up_to(interval, change->dot));
       return found;
     }
     if (const Status status = rows->status(); !status) return status.error();

@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "engine/reserve.hpp"
 #include "kv/flow/committed.hpp"
+#include "kv/model/exact_difference.hpp"
 #include "kv/repair/arc_status.hpp"
 #include "kv/repair/dot_log.hpp"
 #include "kv/repair/trim_step.hpp"
@@ -76,7 +77,7 @@ void note_released(ArcLedger& ledger, const DotSet& dots, const std::vector<Logg
     ledger.log_bytes -= std::min<std::uint64_t>(ledger.log_bytes, row.bytes);
   }
   ledger.trimmed.add(dots);
-  ledger.measured.subtract(dots);
+  ledger.measured = exact_difference(ledger.measured, dots);
   if (ledger.measured.empty()) ledger.log_rows = ledger.log_bytes = 0;
 }
 
@@ -147,22 +148,22 @@ Task<Status> DotLogTrimmer::keep_log(ArcId arc) {
   ArcLedger& ledger = owned.ledger;
   const Result<DotSet> mine = parts_.home.streams().visible_clock(arc);
   if (!mine) co_return mine.error();
-  DotSet kept = mine->difference(ledger.trimmed);
+  DotSet kept = exact_difference(*mine, ledger.trimmed);
   const Instant now = parts_.loop.clock().now();
   const bool due = now - ledger.looked_at_log >= parts_.limits.log_interval ||
                    kept.dot_count() >= ledger.log_rows + parts_.limits.log_rows;
   if (kept.empty() || !due) co_return Status();
   ledger.looked_at_log = now;
   // Their rows may still come, and would then be neither counted nor trimmed.
-  kept.subtract(parts_.home.committer().journal().held(arc));
+  kept = exact_difference(kept, parts_.home.committer().journal().held(arc));
   DotSet everywhere = ledger.common(kept, owned.others);
   if (parts_.home.state().is_seed_source(arc)) everywhere = DotSet();
   check(mine->covers(everywhere));  // R12: entries of a stream in progress must stay
   const Status trimmed = co_await trim(arc, std::move(everywhere));
   if (!trimmed || arcs_.find(arc) == nullptr) co_return trimmed;
   const ArcLedger& after = arcs_.find(arc)->ledger;
-  const Status measured =
-      co_await measure(arc, kept.difference(after.trimmed).difference(after.measured));
+  const Status measured = co_await measure(
+      arc, exact_difference(exact_difference(kept, after.trimmed), after.measured));
   if (!measured) co_return measured;
   co_return co_await date_log(arc);
 }

@@ -1,6 +1,7 @@
 #include "kv/repair/trim_step.hpp"
 
 #include "base/check.hpp"
+#include "kv/model/exact_difference.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -35,7 +36,7 @@ std::vector<LogSegment> segments_by_age(const TrimInput& input, Instant now, Wal
     // Rounded, so that the batches of one hour join one segment.
     const Instant time = std::chrono::ceil<std::chrono::seconds>(now - age);
     segments.push_back({rest.intersection(dots), {}, std::min(time, now), std::min(time, now)});
-    rest.subtract(dots);
+    rest = exact_difference(rest, dots);
   }
   segments.push_back({std::move(rest), {}, now, now});
   return segments;

@@ -1,10 +1,13 @@
 #include "kv/feed/change_log.hpp"
 
+#include "kv/feed/value_backlog.hpp"
 #include "kv/model/closed_boots.hpp"
 #include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/kv/transfer_steps.hpp"
 #include "tests/support/catch.hpp"
+
+#include <limits>
 
 namespace change_log_test {
 
@@ -37,10 +40,11 @@ DotSet dots_of(const ArcNews& news) {
   return dots;
 }
 
-/// Closes the only boot of the host's stored clock.
-cluster::ClosedBoots close_boot(TransferHost& host) {
+/// Closes the only boot of the host's stored clock, or all boots of its node.
+cluster::ClosedBoots close_boot(TransferHost& host, bool removed = false) {
   const DotSet seen = host.clock();
-  const Actor boot = seen.intervals().front().actor;
+  Actor boot = seen.intervals().front().actor;
+  if (removed) boot.boot = std::numeric_limits<Boot>::max();
   cluster::ClosedBoots closed{1, {{boot.node, boot.boot}}, 4, {{arc1.arc, arc1.n, seen.hash()}}};
   engine::Batch batch;
   batch.put(clocks_table, clock_key(arc1), encode_clock(kv::dots_of(closed.up_to)));
@@ -113,6 +117,32 @@ TEST_CASE("what is left of a closed boot is no change") {
   const ArcNews second = news_of(t.a(), order_of(dots_of(first)), 2, &closed);
   CHECK(first.keys.size() + second.keys.size() == 3);
   CHECK(dots_of(second) == kv::dots_of(closed.up_to).difference(dots_of(first)));
+}
+
+TEST_CASE("the changes of a removed node come in parts, and can be taken back") {
+  Transfer t;
+  fill(t.a(), 3);
+  const cluster::ClosedBoots closed = close_boot(t.a(), true);
+  const DotSet all = kv::dots_of(closed.up_to);
+  const ArcNews first = news_of(t.a(), order_of(), 2, &closed);
+  REQUIRE(first.keys.size() == 2);
+  const ArcNews second = news_of(t.a(), order_of(dots_of(first)), 2, &closed);
+  CHECK_FALSE(second.more);
+  CHECK(second.keys.size() == 1);
+  // Feature level 1 can encode no part of it.
+  CHECK(second.seen == all);
+  CHECK(second.others == all);
+
+  ValueBacklog backlog;
+  backlog.add({"undelivered", 0, 1, first.keys[1].dots});
+  backlog.seal(0);
+  FeedCursor cursor;
+  cursor.arcs[0] = all;
+  backlog.rewind(cursor);
+  const ArcNews again = news_of(t.a(), order_of(cursor.arcs[0].value_or(all)), 2, &closed);
+  REQUIRE(again.keys.size() == 1);
+  CHECK(again.keys[0].data_key == first.keys[1].data_key);
+  CHECK(again.seen == dots_of(again));
 }
 
 TEST_CASE("a write of a closed boot whose row was trimmed is seen and not named") {

@@ -21,8 +21,7 @@ fuzz_targets = {
 }
 
 # The short form, in every build: all targets in one test.
-fuzz_layers = [engine, sim, net, json]
-fuzz_layers += get_option('b_sanitize').contains('address') ? [decoders] : [api, import_formats, cluster, strong, backup]
+fuzz_layers = [engine, sim, net, json, api, import_formats, cluster, strong, backup]
 fuzz_uses = fuzz_layers
 foreach name : fuzz_targets.keys()
   fuzz_uses += declare_dependency(link_with: static_library('fuzz_' + name, name + '_fuzz.cpp', include_directories: here,

@@ -81,6 +81,21 @@ TEST_CASE("an edit is rejected if its bucket has changed since it was derived") 
   CHECK(cluster::apply(state, command()).has_value());
 }
 
+TEST_CASE("an overwriting edit is rejected only if a property that it keeps has changed") {
+  State state = founded_at(6, 3);
+  SetBucket own{"b", {}}, rival = own;
+  own.properties.ttl_seconds = 5;
+  done(state, logged(own).body);
+  own.basis = overwriting_basis(state, "b");
+  rival.properties.value_max = 1 << 20;
+  done(state, logged(rival).body);
+  done(state, logged(own).body);
+  rival.properties.watch = true;
+  rival.properties.history_seconds = 3600;
+  done(state, logged(rival).body);
+  CHECK(refused(state, logged(own).body).code == ErrorCode::stale_epoch);
+}
+
 TEST_CASE("an edit of the defaults is rejected if they have changed since it was derived") {
   State state = founded_at(6, 3);
   SetDefaults first{state.defaults, defaults_basis(state)}, second = first;

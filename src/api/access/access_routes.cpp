@@ -137,7 +137,7 @@ std::optional<Problem> problem_with_user(const std::string& name, const cluster:
   return access_problem(valid.error());
 }
 
-Task<Checked<HttpResponse>> configure_user(const Call& call, EditMethod method) {
+Task<Checked<HttpResponse>> configure_user(const Call& call, EditMethod method, bool overwrites) {
   const std::string& name = call.name.key;
   const auto state = call.services.administration.state();
   const bool exists = state->access.users.contains(name);
@@ -149,7 +149,8 @@ Task<Checked<HttpResponse>> configure_user(const Call& call, EditMethod method) 
   if (auto problem = problem_with_user(name, user->properties)) co_return *std::move(problem);
   cluster::ChangeAccess change;
   change.users[name] = user->properties;
-  change.basis = cluster::users_basis(*state, change);
+  // A PUT keeps no property of a user.
+  if (!overwrites) change.basis = cluster::users_basis(*state, change);
   const Checked<AccessChanged> changed = co_await change_access(call, std::move(change));
   if (!changed) co_return changed.error();
   std::string document = with_pending(user_json(name, user->properties), changed->pending);

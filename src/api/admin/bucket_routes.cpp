@@ -269,7 +269,7 @@ Checked<bool> wants_plan(const Call& call) {
   return dry_run;
 }
 
-Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method) {
+Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method, bool overwrites) {
   const Services& with = call.services;
   cluster::BucketEdit edit{cluster::BucketEdit::Kind::configure, call.name.bucket};
   if (const std::string* const restore = query_value(call, "replace")) {
@@ -279,7 +279,9 @@ Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method
     edit.restore = *id;
   }
   const auto before = with.administration.state();
-  if (edit.restore == 0) edit.basis = cluster::bucket_basis(*before, edit.name);
+  if (edit.restore == 0)
+    edit.basis = overwrites ? cluster::overwriting_basis(*before, edit.name)
+                            : cluster::bucket_basis(*before, edit.name);
   // A replacement inherits nothing from the bucket, so it is read like one without a name.
   Checked<Edited<cluster::BucketProperties>> wanted = parse_bucket_edit(
       call.request.body.view(), *before, edit.restore != 0 ? std::string() : edit.name, method);
@@ -306,7 +308,8 @@ Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method
       json_response(call.asked, bucket_json(*state, call.name.bucket), creates ? 201 : 200), risks);
 }
 
-Task<Checked<HttpResponse>> configure_defaults(const Call& call, EditMethod /*method*/) {
+Task<Checked<HttpResponse>> configure_defaults(const Call& call, EditMethod /*method*/,
+                                               bool /*overwrites*/) {
   const auto state = call.services.administration.state();
   Checked<cluster::BucketProperties> wanted = parse_defaults(call.request.body.view(), *state);
   if (!wanted) co_return wanted.error();

@@ -45,7 +45,8 @@ Task<HttpResponse> edit_properties(Call call, EditAttempt attempt) {
       ready =
           require(with.administration.state()->feature_level, Feature::property_patches, "PATCH");
     if (!ready) co_return problem_response(problem_of(ready.error(), false), call.asked);
-    Checked<HttpResponse> response = co_await attempt(call, method);
+    const bool overwrites = !patches && attempts > 1;
+    Checked<HttpResponse> response = co_await attempt(call, method, overwrites);
     if (response) co_return std::move(*response);
     if (response.error().code != "stale" || attempts == edit_attempts_max ||
         with.clock.now() >= deadline)

@@ -13,7 +13,10 @@ namespace ouro::api {
 Task<Result<cluster::Applied>> carry_out(const Call& call, cluster::CommandBody command);
 
 /// Derives a change from this node's metadata, and commits it with its basis (edit_basis.hpp).
-using EditAttempt = Task<Checked<HttpResponse>> (*)(const Call& call, EditMethod method);
+/// `overwrites` is set for a PUT that has lost to another request. Its basis then leaves out what
+/// it overwrites, or a node far from the leader would lose every time.
+using EditAttempt = Task<Checked<HttpResponse>> (*)(const Call& call, EditMethod method,
+                                                    bool overwrites);
 
 /// Serves a PUT or a PATCH of properties. Repeats `attempt` while its basis turns out to be stale.
 Task<HttpResponse> edit_properties(Call call, EditAttempt attempt);

@@ -15,19 +15,30 @@ std::uint64_t basis_from(const State& state, std::string_view bytes) {
   return supports(state.feature_level, Feature::property_patches) ? hash64(bytes) | 1 : 0;
 }
 
-std::uint64_t present_basis(const State& state, const CommandBody& command) {
-  if (const auto* const set = std::get_if<SetBucket>(&command))
-    return bucket_basis(state, set->name);
+bool is_present_basis(const State& state, const CommandBody& command, std::uint64_t basis) {
+  const auto is_of_bucket = [&](std::string_view name) {
+    return basis == bucket_basis(state, name) || basis == overwriting_basis(state, name);
+  };
+  if (const auto* const set = std::get_if<SetBucket>(&command)) return is_of_bucket(set->name);
   if (const auto* const create = std::get_if<CreateStrong>(&command))
-    return bucket_basis(state, create->name);
-  if (std::holds_alternative<SetDefaults>(command)) return defaults_basis(state);
-  return users_basis(state, std::get<ChangeAccess>(command));
+    return is_of_bucket(create->name);
+  if (std::holds_alternative<SetDefaults>(command)) return basis == defaults_basis(state);
+  return basis == users_basis(state, std::get<ChangeAccess>(command));
 }
 
 }  // namespace
 
 std::uint64_t bucket_basis(const State& state, std::string_view name) {
   return basis_from(state, encode_fields(bucket(state, name)));
+}
+
+std::uint64_t overwriting_basis(const State& state, std::string_view name) {
+  BucketProperties kept = bucket(state, name);
+  kept.r = kept.w = kept.pr = kept.pw = kept.siblings_max = 0;
+  kept.ttl_seconds = kept.value_max = kept.quota = 0;
+  kept.sloppy = kept.require_context = kept.watch = false;
+  kept.durability = Durability::disk;
+  return basis_from(state, encode_fields(kept));
 }
 
 std::uint64_t defaults_basis(const State& state) {
@@ -52,7 +63,7 @@ std::uint64_t basis_in(const CommandBody& command) {
 
 Status check_basis(const State& state, const CommandBody& command) {
   const std::uint64_t basis = basis_in(command);
-  if (basis == 0 || basis == present_basis(state, command)) return {};
+  if (basis == 0 || is_present_basis(state, command, basis)) return {};
   return Error{
       ErrorCode::stale_epoch,
       "another request changed the properties first, and this one was not applied: try again"};

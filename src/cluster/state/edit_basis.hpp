@@ -12,6 +12,9 @@ namespace ouro::cluster {
 
 /// These return 0, which is no condition, exactly if the cluster lacks Feature::property_patches.
 std::uint64_t bucket_basis(const State& state, std::string_view name);
+/// Leaves out the quorums, limits and switches that every PUT of a bucket overwrites. It can stand
+/// for bucket_basis() in SetBucket and CreateStrong.
+std::uint64_t overwriting_basis(const State& state, std::string_view name);
 std::uint64_t defaults_basis(const State& state);
 /// Of the users that `change` names, whether they exist or not.
 std::uint64_t users_basis(const State& state, const ChangeAccess& change);

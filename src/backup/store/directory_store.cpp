@@ -63,13 +63,14 @@ class ActingAsOwner {
   ActingAsOwner(const std::string& root, const std::string& name) : directory_(root) {
     if (::geteuid() != 0) return;
     struct stat owner {};
-    opened_.emplace(::open(root.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
-    if (::fstat(opened_->get(), &owner) != 0) return;
+    Result<net::FileDescriptor> top = net::open_file(root, O_PATH | O_DIRECTORY);
+    if (!top || ::fstat(top->get(), &owner) != 0) return;
+    opened_.emplace(std::move(*top));
     for (const fs::path& part : fs::path(name).parent_path()) {
-      net::FileDescriptor next(
-          ::openat(opened_->get(), part.c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC));
-      if (::fstat(next.get(), &owner) != 0 || !S_ISDIR(owner.st_mode)) break;
-      opened_.emplace(std::move(next));
+      Result<net::FileDescriptor> next =
+          net::open_file_at(opened_->get(), part.c_str(), O_PATH | O_NOFOLLOW, directory_);
+      if (!next || ::fstat(next->get(), &owner) != 0 || !S_ISDIR(owner.st_mode)) break;
+      opened_.emplace(std::move(*next));
       directory_ += "/" + part.string();
     }
     if (owner.st_uid == 0) return;

@@ -10,7 +10,7 @@ namespace {
 Result<Keyring> rotated_keyring(const Keyring& current, const Keyring& file) {
   if (file.active() == nullptr)
     return Error{ErrorCode::invalid_argument, "the key file has no key for encrypting"};
-  // It may be the wrong file, and a single object under a key that nobody keeps breaks the log.
+  // It may be the wrong file. One object under a lost key makes the rest of the log unusable.
   if (file.find(current.active_id()) == nullptr)
     return Error{ErrorCode::invalid_argument,
                  "the key file lacks that key, which restores need; append it to the file"};

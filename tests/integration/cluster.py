@@ -170,11 +170,18 @@ def port_locks():
     return os.open(path, os.O_WRONLY | os.O_CREAT | os.O_NOFOLLOW, 0o600)
 
 
+# Ports that this program has taken. A process does not conflict with its own locks.
+taken_ports = set()
+
+
 def free_ports(count):
     """The first of `count` neighbouring ports that nobody uses, below those that the system gives
     to clients."""
     for _ in range(200):
         first = random.randrange(10000, 32000 - count)
+        if not taken_ports.isdisjoint(range(first, first + count)):
+            continue
+        taken_ports.update(range(first, first + count))
         try:
             sockets = []
             fcntl.lockf(port_locks(), fcntl.LOCK_EX | fcntl.LOCK_NB, count, first)

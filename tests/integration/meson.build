@@ -78,6 +78,7 @@ other_tests = [
   'operations',
   'ordinary_clients',
   'own_cluster',
+  'ports',
   'process',
   'properties',
   'proxy',

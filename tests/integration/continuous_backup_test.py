@@ -227,6 +227,48 @@ class ContinuousBackup(BackupTest):
         self.assertEqual(self.restore("latest", "--as", "copy")["keys"], 1)
         self.assertEqual(messages.read_text().count("not a 256-bit key"), 1)
 
+    def test_prune_keeps_the_base_before_a_backup_whose_key_the_follower_lacked(self):
+        _, key, messages = self.follow_encrypted("b")
+        self.where[-1] = saved = key.rename(self.root / "saved")
+        self.keygen(key)
+        for _ in range(2):
+            self.backup("create", self.where[0], "--key-file", key, *self.flags)
+        self.await_message(messages, "cannot build on a backup", 2)
+        self.node.put("k", "v", bucket="b")
+        before = self.now()
+        self.await_log(before, ["b"])
+        self.assertEqual(self.restore(text_of(before), "--only-missing")["existing"], 1)
+        self.assertEqual(run_ouro("backup", "verify", self.where[0], "--key-file", key).returncode, 1)
+        prune = ("prune", self.where[0], "--keep", "1")
+        deleted = self.backup(*prune)["deleted"]
+        self.assertEqual(self.restore(text_of(before), "--only-missing")["existing"], 1)
+        self.assertEqual(len(deleted), 1)
+
+        # With both keys, the kept backup is a base only of the times from now on.
+        self.node.put("later", "v", bucket="b")
+        key.write_text(key.read_text() + saved.read_text())
+        self.where[-1] = key
+        self.await_message(messages, "is restorable from", 2)
+        self.await_log(self.now(), ["b"])
+        self.assertEqual(self.backup(*prune)["deleted"], [])
+        self.assertEqual(self.restore(text_of(before), "--only-missing")["existing"], 1)
+        self.backup("create", *self.where, *self.flags)
+        self.await_log(self.now(), ["b"])
+        self.assertEqual(len(self.backup(*prune)["deleted"]), 2)
+
+    def test_prune_keeps_the_base_of_an_unencrypted_log_until_the_log_ends(self):
+        self.create("b", conflict="strong", shards=1)
+        follower = self.follow("b")
+        self.keygen(self.root / "key")
+        create = ("create", *self.where, "--key-file", self.root / "key", *self.flags)
+        self.backup(*create)
+        self.await_log(self.now(), ["b"])
+        self.assertEqual(self.backup("prune", *self.where, "--keep", "1")["deleted"], [])
+        follower.terminate()
+        self.assertEqual(follower.wait(30), 0)
+        self.backup(*create)
+        self.assertEqual(len(self.backup("prune", *self.where, "--keep", "1")["deleted"]), 2)
+
     def test_the_log_of_a_rebuilt_cluster_does_not_hide_that_of_the_lost_one(self):
         self.create("b", conflict="strong", shards=1)
         follower = self.follow("b")

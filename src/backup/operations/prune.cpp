@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
 
 namespace ouro::backup {
 namespace {
@@ -89,7 +90,50 @@ Status spare_other_clusters(const std::vector<CatalogEntry>& catalog, const Prun
   return {};
 }
 
-/// The expired backups of the chosen clusters that no unfinished restore needs.
+/// The follower's key when the backup began. The backup's own if the log cannot tell.
+Result<MasterKeyId> log_key_at(Repository& repository, const Summary& backup) {
+  const Result<std::string> object =
+      repository.get(log_object_name(backup.founding, backup.log_sequence));
+  if (!object && !is_unusable(object.error())) return object.error();
+  if (!object) return backup.key;
+  const Result<Envelope> envelope = check_object(*object, ObjectKind::log);
+  return envelope ? envelope->key : backup.key;
+}
+
+/// A kept backup under another key than the log's may be no base, so the times after it need the
+/// base before it. Removes that from `expired`. It compares key ids, because prune needs no key.
+Status spare_log_bases(Repository& repository, const std::vector<CatalogEntry>& catalog,
+                       std::vector<std::string>& expired) {
+  if (expired.empty()) return {};
+  const Result<LogInventory> logs = repository.list_logs();
+  if (!logs) return logs.error();
+  for (const auto& [founding, sequences] : *logs) {
+    std::optional<MasterKeyId> wanted;  // the log's key at a later backup that needs a base
+    for (auto entry = catalog.rbegin(); entry != catalog.rend(); ++entry) {
+      const Summary& backup = entry->summary;
+      if (!entry->complete() || backup.founding != founding || backup.log_sequence == 0 ||
+          backup.log_sequence >= sequences.back())
+        continue;
+      const bool is_kept = std::ranges::count(expired, backup.id) == 0;
+      if (!is_kept && !wanted) continue;
+      const Result<MasterKeyId> key = log_key_at(repository, backup);
+      if (!key) return key.error();
+      if (is_kept) {
+        wanted = backup.key == *key ? std::nullopt : std::optional(*key);
+      } else if (backup.key == *key || backup.key == wanted) {
+        std::erase(expired, backup.id);
+        wanted.reset();
+        repository.environment().notify(
+            "warning: keeping backup " + backup.id +
+            " as a base, because a later backup and the log differ in their encryption keys; "
+            "check that create and follow use the same key file, with all earlier keys");
+      }
+    }
+  }
+  return {};
+}
+
+/// The expired backups of the chosen clusters that no log and no unfinished restore needs.
 Result<std::vector<std::string>> backups_to_delete(Repository& repository,
                                                    const std::vector<CatalogEntry>& catalog,
                                                    const PruneOptions& options) {
@@ -105,6 +149,8 @@ Result<std::vector<std::string>> backups_to_delete(Repository& repository,
   std::vector<std::string> ids = expired_backups(catalog, retention);
   if (const Status chosen = spare_other_clusters(catalog, options, ids); !chosen)
     return chosen.error();
+  if (const Status spared = spare_log_bases(repository, catalog, ids); !spared)
+    return spared.error();
   for (const UnfinishedRestore& restore : *restores)
     if (std::erase(ids, restore.backup) > 0)
       repository.environment().notify("keeping one more backup, because " + restore.description());

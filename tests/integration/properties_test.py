@@ -63,6 +63,21 @@ class Properties(Users, ClusterTest):
                         self.expect(200, patch.result())
                     self.assert_has(self.change("PATCH", path), **dict.fromkeys(names, value))
 
+    def test_no_put_of_a_user_starves(self):
+        path = "/v1/auth/users/contended"
+        self.change("PUT", path, 201, roles=[])
+        clients = [self.alone(node) for node in self.cluster.nodes for _ in range(32)]
+
+        def put_repeatedly(number):
+            for limit in range(4 * number + 1, 4 * number + 5):
+                user = {"roles": [], "rate_limit": limit, "byte_rate_limit": limit}
+                self.assert_has(self.expect(200, send(clients[number], "PUT", path, user)), **user)
+
+        with concurrent.futures.ThreadPoolExecutor(len(clients)) as pool:
+            list(pool.map(put_repeatedly, range(len(clients))))
+        last = self.change("PATCH", path).json()
+        self.assertEqual((last["rate_limit"] % 4, last["byte_rate_limit"]), (0, last["rate_limit"]))
+
     def test_concurrent_changes_of_the_defaults_lose_no_update(self):
         names = ("ttl", "siblings_max", "value_max")
 

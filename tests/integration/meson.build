@@ -81,6 +81,7 @@ other_tests = [
   'ports',
   'process',
   'properties',
+  'forged_cursor',
   'proxy',
   'python_application',
   'python_asyncio',

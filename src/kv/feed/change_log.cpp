@@ -1,5 +1,6 @@
 #include "kv/feed/change_log.hpp"
 
+#include "cluster/state/boot_numbers.hpp"
 #include "kv/model/closed_boots.hpp"
 #include "kv/model/exact_difference.hpp"
 #include "kv/model/storage_key.hpp"
@@ -27,6 +28,22 @@ std::optional<std::uint64_t> closing_digest(const cluster::ClosedBoots& closed, 
   return std::nullopt;
 }
 
+/// Whether `told` omits too many closed, untimed boots. A DotSet needs an interval for each, and
+/// there can be 2^24 of them per node.
+bool skips_too_many_boots(const DotSet& clock, const DotSet& told) {
+  constexpr std::uint64_t skipped_boots_max = 16'384;
+  std::uint64_t skipped = 0;
+  Actor previous;
+  for (const Interval& interval : told.intervals()) {
+    const Actor next = interval.first_actor();
+    if (next.boot <= cluster::timed_boot_min &&
+        clock.contains({{next.node, cluster::timed_boot_min}, counter_max}))
+      skipped += next.boot - (next.node == previous.node ? previous.boot : 0);
+    previous = interval.actor;
+  }
+  return skipped > skipped_boots_max;
+}
+
 class NewsReader {
  public:
   /// `left`: rows that may still be read.
@@ -38,6 +55,10 @@ class NewsReader {
     if (!clock) return clock.error();
     ArcNews news;
     news.arc = at_.arc.arc;
+    if (skips_too_many_boots(*clock, told)) {
+      news.seen = *clock;  // as if the log had been trimmed, so the cursor is too old
+      return news;
+    }
     if (order_.clocks_only) {
       news.seen = clock->difference(told);
       return news;

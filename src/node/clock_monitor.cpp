@@ -184,6 +184,7 @@ void ClockMonitor::publish() {
   const WallTime time = estimate.span(wall, instant).earliest;
   if (agreed_ || settled_.load() != kv::ClockOffset::min())
     settled_ = steps_.observe(kv::clock_offset(time, instant), instant);
+  reference_ = survey_.reference();
   estimates_.publish(std::make_shared<const kv::TimeEstimate>(std::move(estimate)));
   offsets_.publish(std::make_shared<const std::map<NodeId, Duration>>(survey_.peer_offsets(now)));
   publish_due_ = now + publish_interval;

@@ -43,6 +43,8 @@ class ClockMonitor final : public Worker {
   kv::ClusterClock& clock(std::size_t index);
   /// Of clock(index), on that loop.
   TimeState state(std::size_t index);
+  /// See kv::commit_time(). Any thread.
+  WallTime commit_time(const kv::TimeSpan& time) const { return kv::commit_time(time, reference_); }
   /// The same loop with the machine's own clock.
   Loop& local_loop(std::size_t index) { return world_.loop(index); }
 
@@ -75,6 +77,7 @@ class ClockMonitor final : public Worker {
   kv::StepDetector steps_;
   std::atomic<kv::ClockOffset> settled_ =
       kv::ClockOffset::min();  // min: no majority has agreed yet
+  std::atomic<kv::ClockOffset> reference_ = kv::ClockSurvey::no_reference;
   ClockLog log_;
   Published<kv::TimeEstimate> estimates_;
   Published<std::map<NodeId, Duration>> offsets_;

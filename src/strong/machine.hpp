@@ -87,6 +87,7 @@ struct TermFacts {
 struct WallReading {
   WallTime latest = 0;
   WallTime steady = 0;  ///< 0: there is none yet.
+  WallTime commit = 0;  ///< See kv::commit_time().
 };
 
 /// Receives the response to a request. Errors that mean "certainly not applied": not_leader (the

@@ -38,6 +38,7 @@ class Surveyed {
     return static_cast<WallTime>((1'700'000'000s + running + error).count());
   }
   TimeSpan span() const { return estimate.span(wall(0), now); }
+  WallTime commit() const { return commit_time(span(), survey.reference()); }
   bool goes_by(ClockOffset earliest, ClockOffset latest) const {
     return span().earliest == at(earliest) && span().latest == at(latest);
   }
@@ -133,6 +134,42 @@ TEST_CASE("nothing has expired before it has by this node's own clock") {
   t.errors = {0s, 24h, 24h};
   t.run(200s);
   CHECK(t.span().steady == t.at(0s));
+}
+
+TEST_CASE("commits are dated correctly during and after every tolerated error") {
+  for (const ClockOffset error : {-24h, 24h}) {
+    for (const bool on_all : {false, true}) {
+      CAPTURE(error.count(), on_all);
+      Surveyed t(3);
+      const auto check_for = [&t](std::chrono::seconds time) {
+        for (; time > 0s; --time) {
+          t.run(1s);
+          REQUIRE(t.commit() == t.at(0s));
+        }
+      };
+      check_for(130s);
+      t.errors[0] = error;
+      if (on_all) t.set_all(error);
+      check_for(on_all ? 119s : 300s);
+      t.set_all(0s);
+      check_for(300s);
+    }
+  }
+}
+
+TEST_CASE("commits follow a lasting step, and any step right after a start") {
+  for (const ClockOffset step : {-24h, 24h}) {
+    Surveyed t(3);
+    t.run(60s);
+    t.set_all(step);
+    for (const std::chrono::seconds time : {1s, 90s, 90s}) {
+      t.run(time);
+      CHECK(t.commit() == t.at(step));
+    }
+    t.set_all(0s);
+    t.run(130s);
+    CHECK(t.commit() == t.at(0s));
+  }
 }
 
 TEST_CASE("two errors with an unobserved gap between them are not one steady time") {

@@ -13,6 +13,7 @@
 
 #include <fmt/format.h>
 
+#include <functional>
 #include <map>
 #include <set>
 
@@ -41,6 +42,27 @@ class FollowedRun {
   }
 
   void follow_under_faults() {
+    follow([this](int step) {
+      skew_clock();
+      if (step >= 4 && random_.one_in(3)) disturb();
+    });
+  }
+
+  /// Each clock is wrong in turn, and then all are.
+  void follow_with_wrong_clocks(Duration error) {
+    cluster_.scheduler().run_for(135s);  // until the time is steady
+    follow([this, error](int step) {
+      if (step % 4 != 2) return;
+      std::vector<NodeId> wrong = cluster_.nodes();
+      if (step < 12) wrong = {wrong.at(static_cast<std::size_t>(step / 4))};
+      for (const Duration jump : {error, -error}) {
+        for (const NodeId node : wrong) cluster_.machine(node).wall().jump(jump);
+        for (int second = 0; second < 2; ++second) environment_.wait(1s);
+      }
+    });
+  }
+
+  void follow(const std::function<void(int step)>& inject_faults) {
     const backup::FollowOptions options{.interval = 2s, .destination = "/log", .base = {1}};
     backup::Follower follower(*api_, repository_, options);
     REQUIRE(follower.open().has_value());
@@ -53,8 +75,7 @@ class FollowedRun {
         REQUIRE(backup::create_backup(*api_, bases, options.base).has_value());
       if (step == 4) must({"PATCH", "/v1/buckets/bank", R"({"shards":4})"});
       if (step % 10 == 1) attach_lease(step);
-      skew_clock();
-      if (step >= 4 && random_.one_in(3)) disturb();
+      inject_faults(step);
       environment_.wait(1s);
     }
     stopping_ = true;
@@ -261,6 +282,15 @@ TEST_CASE("every restorable time has whole transactions and the writes before it
     INFO("replay with OURO_SIM_SEED=" << seed);
     FollowedRun run(seed);
     run.follow_under_faults();
+    run.check_random_times(1);
+  }
+}
+
+TEST_CASE("tolerated clock errors move no write across a restorable time", "[follow]") {
+  for (const std::uint64_t seed : Seeds(4, 2)) {
+    INFO("replay with OURO_SIM_SEED=" << seed);
+    FollowedRun run(seed);
+    run.follow_with_wrong_clocks(seed % 2 == 0 ? 1h : -1h);
     run.check_random_times(1);
   }
 }

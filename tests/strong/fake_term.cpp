@@ -143,7 +143,7 @@ WallReading FakeTerm::wall() const {
   const Duration time =
       std::chrono::hours(500'000) + now().time_since_epoch() + parts_.around.wall_error;
   const auto latest = static_cast<WallTime>(time / std::chrono::microseconds(1));
-  return {latest, parts_.around.wall_steady ? latest : 0};
+  return {latest, parts_.around.wall_steady ? latest : 0, latest};
 }
 
 Ticket FakeTerm::write(std::vector<RowChange> changes) {

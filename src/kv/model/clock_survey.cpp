@@ -152,4 +152,11 @@ std::map<NodeId, Duration> ClockSurvey::peer_offsets(Instant now) const {
   return offsets;
 }
 
+WallTime commit_time(const TimeSpan& time, ClockOffset reference) {
+  if (reference == ClockSurvey::no_reference) return time.earliest;
+  // The reference is not renewed while the clocks disagree, so the span bounds it.
+  const ClockOffset ahead = std::max(ClockOffset(), reference - clock_offset(time.steady, time.at));
+  return std::min(time.latest, time.steady + static_cast<WallTime>(ahead.count()));
+}
+
 }  // namespace ouro::kv

@@ -35,6 +35,7 @@ class ClockSurvey {
  public:
   /// A reply that takes longer says too little about the time, and is ignored.
   static constexpr Duration round_trip_max = std::chrono::seconds(2);
+  static constexpr ClockOffset no_reference = ClockOffset::min();
 
   explicit ClockSurvey(NodeId self) : self_(self) {}
 
@@ -54,6 +55,8 @@ class ClockSurvey {
   /// The estimate at `now`, without TimeEstimate::awaited. Requires a read_local() before it; call
   /// it about once a second or more often.
   TimeEstimate estimate(Instant now);
+  /// The latest time on which a majority agreed for longer than clock_error_max.
+  ClockOffset reference() const { return reference_ ? reference_->offset : no_reference; }
   ClockComparison compare(Instant now) const;
   /// How far each peer with a current reading is ahead of the local clock.
   std::map<NodeId, Duration> peer_offsets(Instant now) const;
@@ -95,5 +98,10 @@ class ClockSurvey {
   Instant agreement_since_{};
   std::optional<Reading> reference_;  // the latest agreement that had lasted for window()
 };
+
+/// The time for commit stamps, which must err in neither direction: a restore includes later writes
+/// if they lag, and a shard's history ends if they lead. Every time of a TimeSpan follows a short
+/// error in one direction, so this prefers ClockSurvey::reference().
+WallTime commit_time(const TimeSpan& time, ClockOffset reference);
 
 }  // namespace ouro::kv

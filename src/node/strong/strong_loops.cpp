@@ -69,9 +69,9 @@ StrongLoops::StrongLoops(const Parts& parts) {
                               : hash64(std::to_string(to_integer(parts.self)), parts.machine_boot);
   for (std::size_t index = 0; index < count; ++index) {
     Loop& loop = parts.world.loop(index);
-    const auto wall = [&clock = parts.time.clock(index)] {
+    const auto wall = [&time = parts.time, &clock = parts.time.clock(index)] {
       const kv::TimeSpan span = clock.span();
-      return strong::WallReading{span.latest, span.steady};
+      return strong::WallReading{span.latest, span.steady, time.commit_time(span)};
     };
     hosts_.push_back(std::make_unique<strong::Host>(
         strong::HostParts{loop, parts.metadata, parts.administration, parts.self,

@@ -60,7 +60,7 @@ LogHead ChangeLog::head() const {
 
 Stamp ChangeLog::tick(const WallReading& wall, Stamp floor) {
   Stamp& clock = state_.log.clock;
-  clock = std::max({clock + 1, floor + 1, wall.steady != 0 ? wall.steady : wall.latest});
+  clock = std::max({clock + 1, floor + 1, wall.commit});
   return clock;
 }
 

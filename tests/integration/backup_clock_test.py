@@ -1,4 +1,5 @@
 """`ouro backup` while the clock of a single node jumps."""
+import json
 import os
 from unittest import mock
 
@@ -21,6 +22,23 @@ class ClockTest(BackupTest):
         self.assertIn("nothing was changed", self.failure(5, "restore", destination, *flags, "--yes"))
         ahead.unlink()
         self.assertEqual(self.backup("create", destination, *flags)["keys"], 1)
+
+    def test_no_change_is_dated_until_the_time_returns(self):
+        ahead = self.root / "ahead"
+        with mock.patch.dict(os.environ, shifted_clock(ahead, 20)):
+            node, _ = self.single_node("n1")
+        for conflict in ("lww", "strong"):
+            created = node.ask("PUT", f"/v1/buckets/{conflict}", json.dumps({"conflict": conflict, "history": 3600}))
+            self.assertEqual(created.status, 201)
+
+        def pages():
+            return [node.ask("GET", f"/v1/backup/changes/{bucket}") for bucket in ("lww", "strong")]
+
+        ahead.touch()
+        cluster.wait_until(lambda: node.ask("GET", "/v1/backup").json()["time_state"] == "stepped", 60, "the step")
+        self.assertEqual([(page.status, b"clock_unsteady" in page.body) for page in pages()], [(503, True)] * 2)
+        ahead.unlink()
+        cluster.wait_until(lambda: all(page.status == 200 for page in pages()), 60, "the changes can be read")
 
 
 if __name__ == "__main__":

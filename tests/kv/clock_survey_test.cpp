@@ -172,6 +172,15 @@ TEST_CASE("commits follow a lasting step, and any step right after a start") {
   }
 }
 
+TEST_CASE("commits follow a step that happened during a pause") {
+  Surveyed t(3);
+  t.run(130s);
+  t.now += 1min;
+  t.set_all(24h);
+  t.run(1s);
+  CHECK(t.commit() == t.at(24h));
+}
+
 TEST_CASE("two errors with an unobserved gap between them are not one steady time") {
   Surveyed t(3);
   t.set_all(24h);

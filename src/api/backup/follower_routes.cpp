@@ -107,6 +107,8 @@ Task<Checked<ChangePage>> read_change_page(const Services& with, const kv::Range
   if (!cursor) co_return cursor.error();
   page.cursor = *std::move(cursor);
   page.time = with.clock.wall();
+  // The time may have jumped while the page was read.
+  if (auto changed = problem_with_transfer(with, read)) co_return *std::move(changed);
   page.epoch = with.metadata.view()->epoch();
   co_return page;
 }

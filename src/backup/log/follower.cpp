@@ -295,6 +295,7 @@ void Follower::accept(const std::string& name, const Reading& reading) {
     log.generation = reading.definition->generation;
     log.strong = reading.definition->strong;
     log.started = next_.sequence;
+    log.since = std::min(log.since, reading.page.time);  // it may date from a clock step
     urgent_ = true;
   }
   if (reading.definition) {

@@ -153,7 +153,7 @@ std::map<NodeId, Duration> ClockSurvey::peer_offsets(Instant now) const {
 }
 
 WallTime commit_time(const TimeSpan& time, ClockOffset reference) {
-  if (reference == ClockSurvey::no_reference) return time.earliest;
+  if (reference == ClockSurvey::no_reference || time.steady == 0) return time.earliest;
   // The reference is not renewed while the clocks disagree, so the span bounds it.
   const ClockOffset ahead = std::max(ClockOffset(), reference - clock_offset(time.steady, time.at));
   return std::min(time.latest, time.steady + static_cast<WallTime>(ahead.count()));

@@ -204,12 +204,15 @@ class Orders(Application):
     history = HISTORY
     indexed = uses_aws_keys = restorable = True
 
-    @functools.cache
-    def connect(self, cluster, balancer=None):
+    def aws_keys(self, cluster):
         if self.name not in cluster.credentials:
             cluster.add_user(self.name, aws=True)
-        keys = [cluster.credentials[self.name][part] for part in ("access_key_id", "secret_access_key")]
-        return dynamodb.connect((balancer or cluster.balancer).port, keys, cluster.ca_file, f"/v1/dynamodb/{self.name}")
+        return [cluster.credentials[self.name][part] for part in ("access_key_id", "secret_access_key")]
+
+    @functools.cache
+    def connect(self, cluster):
+        return dynamodb.connect(cluster.balancer.port, self.aws_keys(cluster), cluster.ca_file,
+                                f"/v1/dynamodb/{self.name}")
 
     def prepare(self):
         self.table = dynamodb.create_table(self.connect(self.cluster), self.name, {"id": "S"}, {"group": "S"},
@@ -264,12 +267,6 @@ class Reports(Orders):
         for number in range(self.keys):
             item = {"id": f"k{number}", "text": self.rng.randbytes(200_000).hex()}
             self.write({item["id"]: json_digest(item)}, lambda: self.send(self.table.put_item, Item=item))
-
-    def read_all(self, client):
-        """The number of items that one BatchGetItem returns."""
-        request = {self.name: {"Keys": [{"id": f"k{number}"} for number in range(self.keys)]}}
-        response = self.call("a batch", lambda: self.send(client.batch_get_item, RequestItems=request))
-        return 0 if isinstance(response, ouro.Error) else len(response["Responses"][self.name])
 
 
 class Imports(Application):

@@ -38,12 +38,8 @@ class Deployment(contextlib.ExitStack):
         tool("cc", "-shared", "-fPIC", "-x", "c", "-", "-o", root / "preload.so", input=source)
         self.tls, self.token = tls_context(self.ca_file), (self.security / "admin.token").read_text().strip()
         self.machines = {name: Machine(name, region, root, self.tls, self.token) for name, region in regions.items()}
-        self.balancer = self.add_balancer(self.region(HOME))
-
-    def add_balancer(self, machines):
-        balancer = Balancer(machines)
-        self.callback(balancer.shutdown)
-        return balancer
+        self.balancer = Balancer(self.region(HOME))
+        self.callback(self.balancer.shutdown)
 
     def bootstrap(self, founders):
         for machine in self.machines.values():

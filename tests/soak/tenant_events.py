@@ -1,5 +1,6 @@
 """Events that the cluster's users cause. They are like those of events.py."""
 import contextlib
+import functools
 import random
 import subprocess
 import time
@@ -7,6 +8,7 @@ import time
 import checks
 import events
 from applications import Imports, Reports, Votes
+from burst_clients import VALUES, in_process, item_reader, value_reader
 from harness import OURO, ouro
 from report import in_parallel
 
@@ -44,16 +46,16 @@ def burst(cluster, event, machine):
     """Clients ask one node for more than its memory bound at once, in the largest batches and table reads."""
     reports = Reports.for_event(cluster, event)
     large = cluster.client().bucket("large")
-    for number in range(16):
+    for number in range(VALUES):
         value = reports.rng.randbytes(checks.VALUE_MAX)
         cluster.retry("a large value is written", lambda: large.put(str(number), value))
 
-    def read_batch():
-        results = direct.bucket("large").batch(ouro.Op.get(str(number)) for number in range(16))
-        return sum(not isinstance(result, ouro.Error) for result in results)
+    def timed(read):
+        count = reports.call("a batch", read)
+        return 0 if isinstance(count, ouro.Error) else count
 
     def unserved():
-        counts = in_parallel(lambda read: read(), [read_batch, lambda: reports.read_all(table)] * BURST_CLIENTS)
+        counts = in_parallel(lambda read: read(), clients)
         cluster.report.say(f"the burst got {sum(counts[::2])} values and {sum(counts[1::2])} items")
         return [] if any(counts[::2]) and any(counts[1::2]) else ["one kind of request got nothing"]
 
@@ -61,9 +63,13 @@ def burst(cluster, event, machine):
         reports.check_and_drop()
         cluster.insist("bucket", "truncate", "large", "--yes")
 
-    with ouro.Client(machine.url, token=cluster.token, ca_file=cluster.ca_file, discover=False) as direct:
-        with contextlib.closing(reports.connect(cluster, cluster.add_balancer([machine])).meta.client) as table:
-            cluster.expect("the burst is served", unserved)
+    node, clients = (machine.url, cluster.ca_file), []
+    with contextlib.ExitStack() as stack:
+        for _ in range(BURST_CLIENTS):
+            values = stack.enter_context(in_process(value_reader, *node, cluster.token))
+            items = stack.enter_context(in_process(item_reader, *node, reports.aws_keys(cluster), reports.name))
+            clients += [values, functools.partial(timed, items)]
+        cluster.expect("the burst is served", unserved)
     return finish
 
 

@@ -1,6 +1,7 @@
 """Measures one section of bench/report, which runs this as `report_measure.py SECTION RESULT_FILE`."""
 import argparse
 import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -10,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from typing import Any
 
 import dynamodb
@@ -171,9 +173,9 @@ def measure_dynamodb(result: Result) -> str:
     return f"{options.requests:,} requests of each kind in a round, beside dynalite {release}."
 
 
-def measure_tenants(result: Result) -> str:
-    options = argparse.Namespace(seconds=result.scaled(2), apart=False)
-    with tenants.loaded_demos(secure=True) as (first, second):
+def measure_tenants(result: Result, are_users: bool) -> str:
+    options = argparse.Namespace(seconds=result.scaled(10), apart=False)
+    with tenants.loaded_demos(secure=are_users) as (first, second):
         for load in tenants.LOADS:
             for name, read in [("apart", second), ("shared", first)] * result.rounds:
                 figures = tenants.measure(first, read, load, options)
@@ -194,11 +196,15 @@ def measure_engine(result: Result) -> str:
     return f"{keys:,} keys, beside RocksDB {rocksdb} and LevelDB {leveldb}."
 
 
-MEASURE = {"ycsb": measure_ycsb, "production": measure_production, "types": measure_types,
-           "strong": measure_strong, "growth": measure_growth, "catch-up": measure_catch_up,
-           "indexes": measure_indexes, "queries": measure_queries, "strong-indexes": measure_strong_indexes,
-           "fan-out": measure_fan_out, "dynamodb": measure_dynamodb, "tenants": measure_tenants,
-           "engine": measure_engine}
+MEASURE: dict[str, Callable[[Result], str]] = {
+    "ycsb": measure_ycsb, "production": measure_production, "types": measure_types,
+    "strong": measure_strong, "growth": measure_growth, "catch-up": measure_catch_up,
+    "indexes": measure_indexes, "queries": measure_queries, "strong-indexes": measure_strong_indexes,
+    "fan-out": measure_fan_out, "dynamodb": measure_dynamodb,
+    "tenants": functools.partial(measure_tenants, are_users=True),
+    "tenant-buckets": functools.partial(measure_tenants, are_users=False),
+    "engine": measure_engine,
+}
 
 
 def main(section: str, path: pathlib.Path) -> None:

@@ -111,6 +111,7 @@ TABLES: dict[str, Callable[[Result], str]] = {
     "fan-out": fan_out_table,
     "dynamodb": dynamodb_tables,
     "tenants": tenants_table,
+    "tenant-buckets": tenants_table,
     "engine": lambda result: peers_table(result, "Operations per second", ENGINE_WORKLOADS, "RocksDB", "LevelDB"),
 }
 

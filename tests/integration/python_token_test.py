@@ -90,6 +90,12 @@ class TokenFile(ClientCluster):
         self.assertRaises(ValueError, ouro.Client, token="t", token_file=self.file)
         self.assertEqual(ouro.Client("db1", token_file=self.file).nodes, ["https://db1:7070"])
 
+    def test_a_token_of_none_is_no_token(self):
+        self.assertEqual(ouro.Client("db1", token=None).nodes, ["http://db1:7070"])
+        with ouro.Client(self.seed, token=None, ca_file=self.ca_file) as client, self.assertRaises(ouro.Error) as got:
+            client.bucket("eventual").get("absent")
+        self.assertEqual(got.exception.status, 401)
+
 
 if __name__ == "__main__":
     main()

@@ -26,11 +26,11 @@ def _read(path: str) -> str:
 class TokenSource:
     """Reads its file for each request, because neither a timestamp nor an inode shows every change. Thread-safe."""
 
-    def __init__(self, token: str, file: str | os.PathLike[str] | None) -> None:
+    def __init__(self, token: str | None, file: str | os.PathLike[str] | None) -> None:
         if token and file:
             raise ValueError("token and token_file exclude each other")
         self._path = str(pathlib.Path(file).absolute()) if file else ""  # its symbolic links stay unresolved
-        self._latest = self._accepted = _read(self._path) if file else token.strip()
+        self._latest = self._accepted = _read(self._path) if file else (token or "").strip()
         self._unusable = False
 
     def current(self) -> str:

@@ -19,9 +19,9 @@ Property = bool | int | str
 class _BaseClient:
     _runtime: Runtime
 
-    def __init__(self, nodes: str | Iterable[str] = "127.0.0.1:7070", *, token: str = "", ca_file: Path | None = None,
-                 cert_file: Path | None = None, key_file: Path | None = None, discover: bool = True,
-                 timeout: float = 30, attempt_timeout: float = 5, token_file: Path | None = None,
+    def __init__(self, nodes: str | Iterable[str] = "127.0.0.1:7070", *, token: str | None = "",
+                 ca_file: Path | None = None, cert_file: Path | None = None, key_file: Path | None = None,
+                 discover: bool = True, timeout: float = 30, attempt_timeout: float = 5, token_file: Path | None = None,
                  region: str = "", max_connections: int = 100, routing: bool = True) -> None:
         if not 0 < timeout <= TIMEOUT_SECONDS_MAX or not 0 < attempt_timeout <= 60:
             raise ValueError("timeout must be positive and at most one day, and attempt_timeout at most one minute")

@@ -380,6 +380,21 @@ TEST_CASE("a growing bucket is restored with fixed shards below feature level 5"
   CHECK(fit_properties(grown, 3, 4)->warnings.size() == 1);
 }
 
+TEST_CASE("a restore warns if a bucket stops or starts being strong") {
+  const BucketInfo strong{"b", true, true, 1, R"({"conflict":"strong"})"};
+  const BucketInfo eventual{"b", true, false, 1, "{}"}, unconfigured{"b", false, false, 1, "{}"};
+  const auto warnings = [](const BucketInfo& saved, const BucketState& present) {
+    return plan_setup(saved, present, {}, false)->warnings;
+  };
+  for (const BucketInfo& other : {eventual, unconfigured}) {
+    CHECK(warnings(other, {strong}).at(0).find("becomes eventual") != std::string::npos);
+    CHECK(warnings(strong, {other}).at(0).find("becomes strong") != std::string::npos);
+    CHECK(warnings(other, {eventual}).empty());
+  }
+  CHECK(warnings(strong, {strong}).empty());
+  CHECK(warnings(strong, {.info = unconfigured, .empty = true}).empty());
+}
+
 TEST_CASE("a limit on shards changes only the buckets above it") {
   std::vector<BucketSetup> setups{
       {"large", R"({"n":3,"shards":64})"}, {"small", R"({"shards":2})"}, {}};

@@ -45,7 +45,8 @@ Status check_bucket_type(const BucketInfo& source, const BucketState& target,
   if (saved == present || !exists) return {};
   return Error{ErrorCode::invalid_argument,
                fmt::format("bucket {} has type={}, but type={} in the backup; nothing was changed. "
-                           "Drop it first, or restore under another name with --as",
+                           "Restore it under another name with --as, or drop it first if you no "
+                           "longer need any of its keys",
                            target.info.name, present, saved)};
 }
 

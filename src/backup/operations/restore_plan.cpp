@@ -140,7 +140,16 @@ Result<BucketSetup> plan_setup(const BucketInfo& source, const BucketState& targ
       fit_properties(bucket, nodes_for(bucket, cluster), cluster.feature_level);
   if (!fitted) return fitted.error();
   const std::string& wanted = by_prefix ? fitted->final : fitted->loading;
-  return BucketSetup{bucket.name, wanted, prepare_bucket(bucket, wanted, target), fitted->warnings};
+  BucketSetup setup{bucket.name, wanted, prepare_bucket(bucket, wanted, target), fitted->warnings};
+  if (target.info.strong && !bucket.strong)
+    setup.warnings.push_back(fmt::format(
+        "warning: strong bucket {0} becomes eventual, as it is in the backup. To make it strong "
+        "again, run: ouro bucket convert {0} conflict=strong",
+        bucket.name));
+  if (setup.steps.drop && !target.info.strong && bucket.strong)
+    setup.warnings.push_back(fmt::format(
+        "warning: eventual bucket {} becomes strong, as it is in the backup", bucket.name));
+  return setup;
 }
 
 unsigned shard_count_in(const std::string& properties) {

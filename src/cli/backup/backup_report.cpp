@@ -199,7 +199,7 @@ int print_report(const backup::RestoreReport& report, bool json) {
   say_error(
       "the restore is incomplete: " + with_noun(report.problems.size(), "part") +
           " of the backup could not be restored",
-      "restore another backup with --backup, or repair damaged chunks and repeat the command");
+      "restore another backup with --backup, or correct the causes above and repeat the command");
   return failed;
 }
 

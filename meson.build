@@ -1,5 +1,5 @@
 project('ouro', 'cpp',
-  version: '0.6.0',
+  version: '0.7.0',
   license: 'Apache-2.0',
   meson_version: '>=1.0.1',
   # -O2 and line tables: a third less to compile than -O3 with full debug information. Assertions of

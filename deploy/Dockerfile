@@ -1,4 +1,4 @@
-# From the root of the repository: docker build -f deploy/Dockerfile -t ouro:0.6.0 .
+# From the root of the repository: docker build -f deploy/Dockerfile -t ouro:0.7.0 .
 FROM debian:12-slim AS build
 WORKDIR /src
 COPY . .

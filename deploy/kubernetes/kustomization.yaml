@@ -19,4 +19,4 @@ images:
   # Set newName to the image in your registry.
   - name: ouro
     newName: ouro
-    newTag: 0.6.0
+    newTag: 0.7.0

@@ -19,7 +19,6 @@ from trigger import Trigger
 BACKUP_PAUSE = 60
 CALLS_MIN = 10
 REPORTED_CRASHES = 3
-FEATURE_LEVEL = 6
 LOAD_SECONDS = 10  # between the steps of an upgrade, and before the cluster is lost
 
 
@@ -124,8 +123,9 @@ class Scenario:
             self.report.say(f"upgrading {machine.name}")
             machine.binary = None
             events.rolling_restart(self.cluster, None, machine)
-        self.cluster.insist("cluster", "feature-level", FEATURE_LEVEL)
-        self.report.say(f"the feature level is {FEATURE_LEVEL}")
+        level = max(member["feature_level_max"] for member in self.cluster.document("/v1/cluster")["members"])
+        self.cluster.insist("cluster", "feature-level", level)
+        self.report.say(f"the feature level is {level}")
         time.sleep(LOAD_SECONDS)
         self.cluster.wait_redundant()
 

@@ -155,13 +155,12 @@ Asked Handler::asked(const HttpHead& head) {
 
 /// Begins the span of a request, if it has one, and puts all that follows under it.
 OpenSpan Handler::follow(const HttpHead& head, const Route& route, Asked& asked) {
-  Tracer* const tracer = services_.tracer;
-  if (tracer == nullptr) return {};
-  if (!asked.trace.known()) asked.trace = tracer->sample();
+  Tracer& tracer = services_.tracer;
+  if (!asked.trace.known()) asked.trace = tracer.sample();
   if (!asked.trace.sampled) return {};
   std::string name(head.method_name);
   OpenSpan span =
-      tracer->begin(asked.trace, name.append(1, ' ').append(route.path), SpanKind::server);
+      tracer.begin(asked.trace, name.append(1, ' ').append(route.path), SpanKind::server);
   span.note("http.request.method", std::string(head.method_name));
   span.note("http.route", std::string(route.path));
   span.note("ouro.request_id", asked.request_id);
@@ -179,8 +178,7 @@ std::optional<HttpResponse> Handler::refuse_access(const HttpHead& head,
     return announces_body(head) ? std::optional(undecided()) : std::nullopt;
   const RequestAccounts* const accounts = accounts_of(head);
   if (caller && accounts != nullptr && accounts->had_turn) return std::nullopt;  // counted before
-  if (caller && match && services_.meter != nullptr)
-    services_.meter->open(head, *match, caller->principal());
+  if (caller && match) services_.meter.open(head, *match, caller->principal());
   if (caller && caller->signs()) return std::nullopt;  // see admit_signed()
   if (const auto problem = caller ? gate_->throttle(*caller) : caller.error()) {
     const Asked asked = this->asked(head);
@@ -229,8 +227,8 @@ HttpHandler::Admission Handler::admit(const HttpHead& head) {
       if (admission.refusal.status == http_undecided) admission.route = &undecided_route;
       return admission;
     }
-  } else if (!problem && match && services_.meter != nullptr) {
-    services_.meter->open(head, *match, nullptr);
+  } else if (!problem && match) {
+    services_.meter.open(head, *match, nullptr);
   }
   if (!problem && !match) problem = match.error();
   if (!problem) problem = problem_with_body(head, *match->route);
@@ -308,10 +306,10 @@ Continuation Handler::dispatch(HttpRequest& request, HttpResponse& response, boo
 
 void Handler::answered(const HttpHead& head, const HttpResponse& response, Duration taken) {
   const Route* const route = route_of(head);
-  if (services_.counts != nullptr) services_.counts->add(route, response.status);
-  if (services_.meter != nullptr) services_.meter->close(head, response);
+  services_.counts.add(route, response.status);
+  services_.meter.close(head, response);
   const bool late = slow_ > Duration() && taken > slow_;
-  if (!services_.trouble || route == nullptr || (response.status < 500 && !late)) return;
+  if (route == nullptr || (response.status < 500 && !late)) return;
   if (route->traffic < RouteTraffic::key) return;
   services_.trouble({head.method_name, route->path, response.fields.find("X-Request-Id"),
                      response.fields.find("traceresponse"), response.status, taken});

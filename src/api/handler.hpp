@@ -49,9 +49,6 @@ class Handler final : public HttpHandler {
     gate_ = gate;
     cors_ = cors;
   }
-  void set_reader(kv::EagerReader& reader) { services_.reader = &reader; }
-  void set_querier(kv::Querier& querier) { services_.querier = &querier; }
-  void set_recorder(RequestRecorder& recorder) { services_.recorder = &recorder; }
   const Unsent& unsent() const { return unsent_; }
 
  private:

@@ -239,35 +239,35 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
                     .random = loop.random(),
                     .self = parts_.self.node,
                     .unready = unready,
-                    .hints = hints.get(),
-                    .repair = repair_door.get(),
-                    .forensics = examiner.get(),
+                    .hints = *hints,
+                    .repair = *repair_door,
+                    .forensics = *examiner,
                     .names = parts_.http_names,
                     .signs = signs,
-                    .documents = &documents,
-                    .observatory = &observatory,
-                    .loop = &loop,
-                    .tracer = &tracer,
-                    .counts = &http_counts,
+                    .documents = documents,
+                    .observatory = observatory,
+                    .loop = loop,
+                    .tracer = tracer,
+                    .counts = http_counts,
                     .trouble = trouble,
-                    .together = store.get(),
+                    .together = *store,
                     .shutdown = shutdown_.get_token(),
-                    .backup = &many->backup_source(),
-                    .strong = &parts_.strong->service(index),
-                    .strong_admin = &parts_.strong->admin(index),
+                    .backup = many->backup_source(),
+                    .strong = parts_.strong->service(index),
+                    .strong_admin = parts_.strong->admin(index),
                     .time_state = time_state,
-                    .meter = &meter,
-                    .lane = &parts_.list_lane,
-                    .former_keys = former_keys.get(),
+                    .reader = *store,
+                    .recorder = recorder,
+                    .querier = many->querier(),
+                    .meter = meter,
+                    .lane = parts_.list_lane,
+                    .former_keys = *former_keys,
                     .record_aws_settings = parts_.record_aws_settings},
       parts_.unsent_bytes);
   gate = std::make_shared<api::AccessGate>(
       *parts_.access, loop.clock(),
       [&clock = parts_.time.clock(index)] { return clock.span().latest; });
   http->set_gate(gate.get(), parts_.cors);
-  http->set_reader(*store);
-  http->set_recorder(recorder);
-  http->set_querier(many->querier());
   http->set_slow(parts_.slow_request);
   http->set_query_plus(parts_.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
   guard = std::make_unique<api::Guard>(*http, door, loop.clock(), &http->unsent(), &meter);

@@ -51,12 +51,11 @@ bool is_reachable(const Services& with, const std::string& name) {
 /// Waits for the reachable nodes, and returns those that have not applied and stored `revision`.
 Task<std::vector<std::string>> await_nodes(const Services& with, Epoch revision) {
   std::vector<std::string> pending;
-  if (with.documents == nullptr) co_return pending;
   const Instant deadline = with.clock.now() + propagation_timeout;
   const DocumentRequest request{"auth", {{"revision", std::to_string(revision)}}};
   std::set<std::string> done;
   while (true) {
-    const std::vector<NodeDocument> nodes = co_await with.documents->of_all(request);
+    const std::vector<NodeDocument> nodes = co_await with.documents.of_all(request);
     pending.clear();
     for (const NodeDocument& node : nodes) {
       if (revision_in(node) >= revision) done.insert(node.node);
@@ -331,9 +330,8 @@ Task<HttpResponse> delete_revocation(Call call) {
 }
 
 Task<HttpResponse> get_access_status(Call call) {
-  std::vector<NodeDocument> nodes;
   const DocumentRequest request{"auth"};
-  if (call.services.documents != nullptr) nodes = co_await call.services.documents->of_all(request);
+  const std::vector<NodeDocument> nodes = co_await call.services.documents.of_all(request);
   co_return json_response(call.asked, cluster_document(call.services.clock.wall(), nodes));
 }
 

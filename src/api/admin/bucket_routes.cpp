@@ -141,7 +141,7 @@ Error strong_change_error(Error error) {
 }
 
 Task<Status> drop_strong_bucket(const Call& call) {
-  const Status dropped = co_await call.services.strong_admin->drop(strong_admin_request(call));
+  const Status dropped = co_await call.services.strong_admin.drop(strong_admin_request(call));
   if (!dropped) co_return strong_change_error(dropped.error());
   call.caller.describe_change("strong bucket " + call.name.bucket + " was dropped");
   co_return Status();
@@ -333,7 +333,7 @@ Task<Status> create_strong_bucket(const Call& call, cluster::BucketProperties pr
   strong::KeyCheck has_keys = [&with, bucket = call.name.bucket, properties] {
     return has_eventual_keys(with, bucket, properties);
   };
-  const Status created = co_await with.strong_admin->create(
+  const Status created = co_await with.strong_admin.create(
       strong_admin_request(call, basis), std::move(properties), std::move(has_keys));
   if (!created) co_return strong_change_error(created.error());
   call.caller.describe_change("strong bucket " + call.name.bucket + " was created");

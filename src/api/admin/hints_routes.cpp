@@ -20,9 +20,9 @@ constexpr Duration shard_sync_poll = 100ms;
 
 Task<Status> sync_shards(const Services& with, NodeId target, Instant deadline) {
   strong::CatchUp progress{target};
-  while (with.strong_admin != nullptr) {
+  while (true) {
     const std::vector<strong::ShardLag> lags =
-        co_await with.strong_admin->find_lag(progress, deadline, with.shutdown);
+        co_await with.strong_admin.find_lag(progress, deadline, with.shutdown);
     if (lags.empty()) break;
     if (with.shutdown.stop_requested())
       co_return Error{ErrorCode::closed, "this node is shutting down: use another node"};
@@ -46,8 +46,8 @@ Task<Status> sync_target(const Services& with, HintsRequest request, Instant dea
   Status synced;
   if (request.region)
     synced =
-        co_await kv::sync_region(*with.hints, with.clock, view, *request.region, mode, deadline);
-  if (request.target) synced = co_await with.hints->sync(*request.target, mode, deadline);
+        co_await kv::sync_region(with.hints, with.clock, view, *request.region, mode, deadline);
+  if (request.target) synced = co_await with.hints.sync(*request.target, mode, deadline);
   if (synced && request.target) synced = co_await sync_shards(with, *request.target, deadline);
   for (const cluster::Node& node : view->nodes())
     if (synced && view->region_of(node.id) == request.region && view->is_in_ring(node))
@@ -67,7 +67,7 @@ Task<HttpResponse> set_paused(Call call, bool paused) {
     co_return problem_response(
         Problem(400, "bad_body", "\"quorum\" applies only to /v1/hints/sync"), call.asked);
   const Status done =
-      co_await with.hints->pause(request->target, paused, with.clock.now() + telling_time);
+      co_await with.hints.pause(request->target, paused, with.clock.now() + telling_time);
   if (!done) {
     Problem problem(503, "members_unreachable", done.error().message);
     problem.retryable = true;

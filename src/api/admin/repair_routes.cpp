@@ -19,10 +19,6 @@ using namespace std::chrono_literals;
 
 constexpr Duration report_time = 5s;
 
-Problem unavailable() {
-  return Problem(404, "no_such_route", "anti-entropy is not available on this node");
-}
-
 std::optional<Problem> problem_with_member(const kv::KeyName& name,
                                            const std::optional<std::string>& member, bool is_set) {
   if (!member) return std::nullopt;
@@ -37,7 +33,7 @@ std::optional<Problem> problem_with_member(const kv::KeyName& name,
 Task<kv::Outcome<std::optional<std::string>>> first_member_of_set(const Call& call) {
   constexpr Duration attempt_time = 2s;
   const Services& with = call.services;
-  kv::Sets sets(with.coordinator, with.together, with.lister, with.metadata);
+  kv::Sets sets(with.coordinator, &with.together, with.lister, with.metadata);
   kv::MemberList list{call.name, 1, {}, std::nullopt, with.clock.now() + attempt_time};
   while (true) {
     kv::Outcome<kv::Members> page = co_await sets.list(list);
@@ -54,9 +50,8 @@ Task<kv::Outcome<std::optional<std::string>>> first_member_of_set(const Call& ca
 }
 
 Task<HttpResponse> pause(Call call, bool paused) {
-  kv::RepairDesk* const repair = call.services.repair;
-  if (repair == nullptr) co_return problem_response(unavailable(), call.asked);
-  const Status done = co_await repair->pause(paused);
+  kv::RepairDesk& repair = call.services.repair;
+  const Status done = co_await repair.pause(paused);
   if (!done) {
     Problem problem(503, "members_unreachable", done.error().message);
     problem.retryable = true;
@@ -69,7 +64,6 @@ Task<HttpResponse> pause(Call call, bool paused) {
 
 Task<HttpResponse> get_key_report(Call call) {
   const Services& with = call.services;
-  if (with.forensics == nullptr) co_return problem_response(unavailable(), call.asked);
   std::optional<std::string> member;
   for (const auto& [name, value] : call.query)
     if (name == "member") member = value;
@@ -91,7 +85,7 @@ Task<HttpResponse> get_key_report(Call call) {
   kv::KeyName stored = call.name;
   if (is_set) stored.key = kv::member_key(call.name.key, member.value_or(std::string()));
   kv::Outcome<kv::KeyReport> report =
-      co_await with.forensics->examine(std::move(stored), with.clock.now() + report_time);
+      co_await with.forensics.examine(std::move(stored), with.clock.now() + report_time);
   if (!report) co_return problem_response(problem_of(report.error()), call.asked);
   if (listing_error)
     report->why = "the set cannot be listed, so its state is unknown: " + *listing_error;
@@ -105,18 +99,17 @@ Task<HttpResponse> pause_anti_entropy(Call call) { return pause(std::move(call),
 Task<HttpResponse> resume_anti_entropy(Call call) { return pause(std::move(call), false); }
 
 Task<HttpResponse> run_anti_entropy(Call call) {
-  kv::RepairDesk* const repair = call.services.repair;
-  if (repair == nullptr) co_return problem_response(unavailable(), call.asked);
+  kv::RepairDesk& repair = call.services.repair;
   const std::uint32_t arcs = call.services.metadata.view()->ring().arc_count();
   const Checked<std::optional<ring::Arc>> arc = parse_arc(call.request.body.view(), arcs);
   if (!arc) co_return problem_response(arc.error(), call.asked);
-  const kv::RepairStatus status = co_await repair->status(false);
+  const kv::RepairStatus status = co_await repair.status(false);
   if (status.paused)
     co_return problem_response(
         Problem(409, "paused",
                 "anti-entropy is paused on this node: resume it first (ouro repair resume)"),
         call.asked);
-  co_await repair->run(*arc);
+  co_await repair.run(*arc);
   co_return json_response(call.asked, R"({"running":true})");
 }
 

@@ -15,7 +15,7 @@ Task<ShardSizes> measure_shards(const Services& with, std::set<std::string> buck
   for (const std::string& bucket : buckets) {
     if (with.clock.now() >= deadline) break;
     strong::AdminRequest request{bucket, {}, deadline};
-    const auto shards = co_await with.strong_admin->status(std::move(request));
+    const auto shards = co_await with.strong_admin.status(std::move(request));
     if (!shards) continue;
     for (const strong::ShardStatus& shard : *shards)
       if (shard.bytes) sizes[{bucket, shard.shard}] = *shard.bytes;

@@ -220,13 +220,12 @@ void audit_restored_keys(const Call& call, const RestoreBatch& batch) {
 // latency and the hot keys of applications.
 void count_transfer(const Services& with, kv::Operation operation, OperationStatus status,
                     std::size_t operations = 1) {
-  for (std::size_t i = 0; i < operations && with.recorder != nullptr; ++i)
-    with.recorder->count(operation, status);
+  for (std::size_t i = 0; i < operations; ++i) with.recorder.count(operation, status);
 }
 
 Task<std::uint64_t> strong_bucket_size(const Services& with, std::string bucket, Instant deadline) {
   strong::AdminRequest request{std::move(bucket), "", deadline};
-  const auto shards = co_await with.strong_admin->status(std::move(request));
+  const auto shards = co_await with.strong_admin.status(std::move(request));
   std::uint64_t bytes = 0;
   if (shards)
     for (const strong::ShardStatus& shard : *shards) bytes += shard.bytes.value_or(0);
@@ -251,10 +250,6 @@ Task<HttpResponse> commit_backup_command(const Call& call, cluster::CommandBody 
 }
 
 /// Handlers in tests can be without a store.
-HttpResponse no_backups(const Call& call) {
-  return problem_response(Problem(404, "no_such_route", "this node serves no backups"), call.asked);
-}
-
 }  // namespace
 
 std::optional<Problem> problem_with_transfer(const Services& with, const kv::RangeRead& range) {
@@ -301,10 +296,9 @@ HttpResponse get_backup_info(const Call& call) {
 }
 
 Task<HttpResponse> get_backup_buckets(Call call) {
-  if (call.services.backup == nullptr) co_return no_backups(call);
   const Checked<BackupQuery> query = read_backup_query(call);
   if (!query) co_return problem_response(query.error(), call.asked);
-  kv::Outcome<kv::BucketNames> page = co_await call.services.backup->buckets(
+  kv::Outcome<kv::BucketNames> page = co_await call.services.backup.buckets(
       query->range.cursor, query->range.scope, query->range.deadline);
   if (!page) co_return problem_response(problem_of(page.error()), call.asked);
   const auto state = call.services.administration.state();
@@ -316,7 +310,6 @@ Task<HttpResponse> get_backup_buckets(Call call) {
 
 Task<HttpResponse> get_backup_bucket(Call call) {
   const Services& with = call.services;
-  if (with.backup == nullptr) co_return no_backups(call);
   const Checked<BackupQuery> query = read_backup_query(call);
   if (!query) co_return problem_response(query.error(), call.asked);
   const kv::RangeRead& range = query->range;
@@ -344,7 +337,6 @@ Task<HttpResponse> get_backup_bucket(Call call) {
 
 Task<HttpResponse> get_backup_records(Call call) {
   const Services& with = call.services;
-  if (with.backup == nullptr) co_return no_backups(call);
   const Checked<BackupQuery> query = read_backup_query(call);
   if (!query) co_return problem_response(query.error(), call.asked);
   std::optional<Problem> outdated = problem_with_transfer(with, query->range);
@@ -365,7 +357,6 @@ Task<HttpResponse> get_backup_records(Call call) {
 
 Task<HttpResponse> post_backup_scan(Call call) {
   const Services& with = call.services;
-  if (with.backup == nullptr) co_return no_backups(call);
   Checked<BackupQuery> query = read_backup_query(call);
   if (!query) co_return problem_response(query.error(), call.asked);
   Checked<std::vector<BucketGeneration>> buckets = read_scan_body(call);
@@ -452,11 +443,10 @@ Task<HttpResponse> put_restore(Call call) {
       co_await commit_backup_command(call, std::move(command), backup_request_time, true);
   const Services& with = call.services;
   const auto state = with.administration.state();
-  if (response.status != 204 || with.strong_admin == nullptr ||
-      !with.metadata.view()->supports(Feature::shard_restore_locks))
+  if (response.status != 204 || !with.metadata.view()->supports(Feature::shard_restore_locks))
     co_return response;
   // The restore then finds the writes that were in flight. It must work while nodes are down.
-  const std::set<NodeId> drained = co_await with.strong_admin->drain(
+  const std::set<NodeId> drained = co_await with.strong_admin.drain(
       with.metadata.view()->epoch(), with.clock.now() + lock_drain_time);
   const auto settled = [&](NodeId node) {
     return drained.contains(node) || !with.reachable(node) || state->members.at(node).lost;

@@ -82,7 +82,7 @@ class ConversionCall {
     command_.target = *found_.target;
     command_.basis = cluster::bucket_basis(state, bucket_);
     if (state.conversions.contains(bucket_)) return std::nullopt;
-    if (with_.former_keys->is_draining(*with_.metadata.view(), bucket_))
+    if (with_.former_keys.is_draining(*with_.metadata.view(), bucket_))
       return conversion_problem(
           {ErrorCode::busy, "keys that were written before bucket " + bucket_ +
                                 " was configured may still be moving into it: try again once all "
@@ -105,7 +105,7 @@ class ConversionCall {
     if (!found_.unreachable.empty()) co_return std::nullopt;
     DocumentRequest vitals{"vitals"};
     found_.vitals =
-        co_await with_.documents->of_all(std::move(vitals), std::string(), conversion_peer_wait);
+        co_await with_.documents.of_all(std::move(vitals), std::string(), conversion_peer_wait);
     co_return co_await find_leases();
   }
 
@@ -113,7 +113,7 @@ class ConversionCall {
     if (with_.metadata.view()->strong(bucket_) == nullptr) co_return std::nullopt;
     strong::Target target{bucket_, with_.clock.now() + conversion_wait};
     strong::InventoryCall only_leases;
-    auto inventory = co_await with_.strong->inventory(std::move(target), 0, std::move(only_leases));
+    auto inventory = co_await with_.strong.inventory(std::move(target), 0, std::move(only_leases));
     if (!inventory) co_return problem_of(inventory.error());
     found_.inventory = std::move(*inventory);
     co_return std::nullopt;
@@ -130,7 +130,7 @@ class ConversionCall {
   Outcome drain() {
     const auto state = with_.administration.state();
     const std::set<NodeId> drained =
-        co_await with_.strong_admin->drain(state->epoch, with_.clock.now() + conversion_wait);
+        co_await with_.strong_admin.drain(state->epoch, with_.clock.now() + conversion_wait);
     const auto has_drained = [&drained](NodeId node) { return drained.contains(node); };
     if (auto waiting = problem_with_drain(*state, bucket_, has_drained)) co_return waiting;
     found_.parts = request_parts(*state, bucket_);

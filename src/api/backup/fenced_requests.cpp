@@ -37,7 +37,7 @@ Task<Checked<RequestPage>> requests_of_shard(const Services& with, unsigned shar
                                              kv::RangeRead read) {
   strong::Target target{read.bucket, read.deadline};
   strong::InventoryCall wanted{read.fence_birth, read.cursor};
-  auto page = co_await with.strong->inventory(std::move(target), shard, std::move(wanted));
+  auto page = co_await with.strong.inventory(std::move(target), shard, std::move(wanted));
   if (!page) co_return problem_of(page.error());
   co_return RequestPage{std::move(page->requests), std::move(page->next)};
 }
@@ -67,8 +67,8 @@ Task<Checked<RequestPage>> requests_of_archives(const Services& with, kv::RangeR
   if (rest.empty()) co_return RequestPage();
   const NodeId holder = *cluster::member_named(*state, rest.front());
   std::string position(to_integer(holder) == first ? cursor.rest() : std::string_view());
-  auto page = co_await with.backup->archived_requests(holder, read.bucket, std::move(position),
-                                                      read.deadline);
+  auto page = co_await with.backup.archived_requests(holder, read.bucket, std::move(position),
+                                                     read.deadline);
   if (!page) co_return holder_missed(rest.front(), page.error().message);
   RequestPage found{std::move(page->names)};
   put_varint(found.cursor, std::uint64_t{to_integer(holder)} + (page->cursor.empty() ? 1U : 0U));

@@ -52,10 +52,10 @@ Task<void> write_values(const Services& with, const RestoreBatch& batch, const B
     if (!found) problem = problem_of(found.error());
   }
   if (!problem) problem = problem_with_lock(with, batch, record.key);
-  if (!problem && record.values.size() > 1 && with.together != nullptr &&
+  if (!problem && record.values.size() > 1 &&
       with.metadata.view()->supports(Feature::record_writes)) {
     kv::Put put = record_put(batch, record, std::move(context));
-    const kv::Outcome<kv::Written> written = co_await with.together->put_record(std::move(put));
+    const kv::Outcome<kv::Written> written = co_await with.together.put_record(std::move(put));
     if (!written) problem = problem_of(written.error());
     co_return;
   }
@@ -119,14 +119,13 @@ Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBat
   std::vector<const BackupRecord*> together, alone;
   for (const BackupRecord& record : batch.records) {
     const bool plain = !batch.repeated && !batch.append && !batch.remove &&
-                       batch.only_missing == nullptr && record.values.size() == 1 &&
-                       with.together != nullptr;
+                       batch.only_missing == nullptr && record.values.size() == 1;
     (plain ? together : alone).push_back(&record);
     if (plain) writes.emplace_back(restoring_put(with, batch, record.key, record.values.front()));
   }
   if (!writes.empty()) {
     const kv::ManyWritten outcomes =
-        co_await with.together->write_together(std::move(writes), batch.deadline, call.asked.trace);
+        co_await with.together.write_together(std::move(writes), batch.deadline, call.asked.trace);
     for (std::size_t i = 0; i < outcomes.size(); ++i)
       if (!outcomes[i]) alone.push_back(together[i]);
   }
@@ -142,7 +141,7 @@ Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBat
 }
 
 Task<Checked<RecordPage>> read_ordinary(const Services& with, kv::RangeRead request) {
-  kv::Outcome<RecordPage> page = co_await with.backup->read(std::move(request));
+  kv::Outcome<RecordPage> page = co_await with.backup.read(std::move(request));
   if (!page) co_return problem_of(page.error());
   co_return std::move(*page);
 }
@@ -154,7 +153,7 @@ Task<Checked<bool>> is_ordinary_empty(const Services& with, std::string bucket, 
   request.limit = 1;  // each further key of a sparse bucket costs a scan of other buckets' keys
   request.deadline = deadline;
   do {
-    const kv::Outcome<RecordPage> page = co_await with.backup->read(request);
+    const kv::Outcome<RecordPage> page = co_await with.backup.read(request);
     if (!page) co_return problem_of(page.error());
     if (!page->records.empty()) co_return false;
     request.cursor = page->cursor;

@@ -77,7 +77,7 @@ Task<void> execute_restoring(const Services& with, const RestoreBatch& batch, st
   if (problem) co_return;
   strong::Target target{batch.bucket, batch.deadline, batch.lock != 0};
   target.tables = tables_written_by(*with.metadata.view(), batch.bucket, txn);
-  auto result = co_await with.strong->execute(target, txn);
+  auto result = co_await with.strong.execute(target, txn);
   // The index rows and unique values of so many keys can exceed the limits of one transaction.
   if (!result && result.error().code == strong::FailureCode::txn_too_large) {
     for (strong::Operation& operation : txn.then) {
@@ -85,7 +85,7 @@ Task<void> execute_restoring(const Services& with, const RestoreBatch& batch, st
       if (problem) co_return;
       strong::Txn single;
       single.then.push_back(std::move(operation));
-      result = co_await with.strong->execute(target, std::move(single));
+      result = co_await with.strong.execute(target, std::move(single));
       if (!result) break;
     }
   }
@@ -106,7 +106,7 @@ Task<void> create_missing(const Services& with, const RestoreBatch& batch, stron
   if (target.tables.empty() &&
       with.metadata.view()->bucket(batch.bucket).type == cluster::BucketType::dynamodb)
     target.restoring = true;
-  const auto result = co_await with.strong->execute(std::move(target), std::move(txn));
+  const auto result = co_await with.strong.execute(std::move(target), std::move(txn));
   if (result)
     batch.only_missing->existing += result->succeeded ? 0 : 1;
   else if (result.error().code == strong::FailureCode::unique_violation)
@@ -151,7 +151,7 @@ Task<Checked<RecordPage>> read_strong(const Services& with, kv::RangeRead reques
   list.cursor = std::move(request.cursor);
   strong::Target target{std::move(request.bucket), request.deadline, true};
   strong::Outcome<strong::Listing> listing =
-      co_await with.strong->list(std::move(target), std::move(list));
+      co_await with.strong.list(std::move(target), std::move(list));
   if (!listing) co_return transfer_problem(listing.error());
   RecordPage page;
   if (listing->more) page.cursor = std::move(listing->cursor);
@@ -171,14 +171,14 @@ Task<Checked<bool>> is_strong_empty(const Services& with, std::string bucket, In
   strong::List list;
   list.limit = 1;
   for (bool more = true; more;) {
-    const strong::Outcome<strong::Listing> listing = co_await with.strong->list(target, list);
+    const strong::Outcome<strong::Listing> listing = co_await with.strong.list(target, list);
     if (!listing) co_return transfer_problem(listing.error());
     if (!listing->items.empty()) co_return false;
     more = listing->more;
     list.cursor = listing->cursor;
   }
   const strong::Outcome<strong::HeldLocks> held =
-      co_await with.strong->list_locks(target, std::string(), 1);
+      co_await with.strong.list_locks(target, std::string(), 1);
   if (!held) co_return transfer_problem(held.error());
   const bool none = held->locks.empty();
   co_return none;

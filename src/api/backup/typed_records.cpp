@@ -63,12 +63,12 @@ Task<std::optional<Problem>> restore_typed_group(const Call& call, const Restore
                                                  std::span<const BackupRecord> records) {
   const Services& with = call.services;
   kv::ManyWritten outcomes;
-  if (!batch.remove && batch.only_missing == nullptr && with.together != nullptr) {
+  if (!batch.remove && batch.only_missing == nullptr) {
     std::vector<kv::Write> writes;
     writes.reserve(records.size());
     for (const BackupRecord& record : records) writes.emplace_back(typed_put(batch, record));
     outcomes =
-        co_await with.together->write_together(std::move(writes), batch.deadline, call.asked.trace);
+        co_await with.together.write_together(std::move(writes), batch.deadline, call.asked.trace);
   }
   const bool attempted = !outcomes.empty();
   const bool repeatable = batch.type != cluster::BucketType::counter || batch.restore_id != 0;

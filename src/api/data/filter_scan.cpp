@@ -74,8 +74,8 @@ Task<Checked<kv::QueryPage>> filter_scan(ValueScan scan, kv::List list, const kv
     const auto filter = [&] { return add_matches(keys->items, query, limit, page, bytes); };
     Result<std::size_t> examined = std::size_t{0};
     // The reservations bound the lane's queue.
-    if (services.lane != nullptr && read > kv::judged_bytes_per_turn(query.where))
-      examined = co_await on_lane<std::size_t>(*services.lane, filter);
+    if (read > kv::judged_bytes_per_turn(query.where))
+      examined = co_await on_lane<std::size_t>(services.lane, filter);
     else
       examined = filter();
     if (!examined) co_return problem_of(kv::query_failure(examined.error()));

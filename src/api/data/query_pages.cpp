@@ -47,8 +47,8 @@ class QueryPages final : public PageSource {
                               std::move(query.list.cursor), snapshot_};
       co_return co_await index_.read(std::move(page), query.list.deadline);
     }
-    if (!strong_ && services_.querier != nullptr) {
-      kv::Outcome<kv::QueryPage> page = co_await services_.querier->query(query);
+    if (!strong_) {
+      kv::Outcome<kv::QueryPage> page = co_await services_.querier.query(query);
       if (page) co_return *std::move(page);
       if (!may_scan || page.error().code != kv::FailureCode::index_building)
         co_return problem_of(page.error());

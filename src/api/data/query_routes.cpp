@@ -22,8 +22,6 @@ Checked<OpenedList> open_query(const Call& call) {
                                       {"where", "prefix", "reverse", "limit", "cursor", "fields",
                                        "count", "sum", "min", "max", "group_by"}))
     return *std::move(problem);
-  if (!index.empty() && call.services.querier == nullptr)
-    return Problem(404, "no_such_route", "this node has no indexes");
   const Checked<bool> snapshot = wants_snapshot(call);
   if (!snapshot) return snapshot.error();
   if (*snapshot || is_strong_bucket(call.services, call.name.bucket))

@@ -34,7 +34,7 @@ Task<std::optional<ApiError>> run_on_lane(const Call& call, Job work) {
     work();
     return {};
   };
-  Task<Status> running = on_lane<void>(*call.services.lane, in_time);
+  Task<Status> running = on_lane<void>(call.services.lane, in_time);
   const Status ran = co_await std::move(running);
   if (!ran) co_return unavailable(ran.error().message);
   co_return std::nullopt;

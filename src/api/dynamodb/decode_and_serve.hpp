@@ -28,8 +28,7 @@ Task<Expected<std::string>> serve_large(const Context& context, Decoder<Request>
 template <class Request>
 Task<Expected<std::string>> decode_and_serve(const Context& context, Decoder<Request> decode,
                                              DecodedHandler<Request> serve) {
-  if (context.call.services.needs_lane(context.call.request.body.size()))
-    return serve_large(context, decode, serve);
+  if (needs_lane(context.call.request.body.size())) return serve_large(context, decode, serve);
   return serve(context, decode(context.body));
 }
 

@@ -118,7 +118,7 @@ Task<HttpResponse> serve_dynamodb(Call call) {
   ddb::RequestBody body(call.name.bucket);
   std::optional<ddb::ApiError> error;
   const auto parse = [&] { error = body.parse(call.request.body); };
-  if (call.services.needs_lane(call.request.body.size())) {
+  if (needs_lane(call.request.body.size())) {
     const std::optional<ddb::ApiError> late = co_await ddb::run_on_lane(call, parse);
     if (late) error = late;
   } else {

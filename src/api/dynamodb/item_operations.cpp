@@ -142,8 +142,8 @@ Task<void> measure_collections(const Context& context, ItemRequest& request) {
     const strong::List list{.prefix = dynamodb::partition_prefix(action.table_name, partition),
                             .limit = measured_items_max};
     if (sizes.try_emplace(list.prefix).second) {
-      const strong::Outcome<strong::Listing> listing = co_await context.services().strong->list(
-          target_for(context, std::span(&action, 1)), list);
+      const strong::Outcome<strong::Listing> listing =
+          co_await context.services().strong.list(target_for(context, std::span(&action, 1)), list);
       if (!listing || listing->more) continue;
       std::uint64_t& size = sizes[list.prefix].emplace();
       for (const strong::Listed& item : listing->items) size += item.key.size() + item.size;
@@ -161,7 +161,7 @@ Task<Expected<std::string>> large_response(const Context& context, const ItemReq
     response = item_response(request);
     return {};
   };
-  Task<Status> rendering = on_lane<void>(*context.services().lane, work);
+  Task<Status> rendering = on_lane<void>(context.services().lane, work);
   const Status rendered = co_await std::move(rendering);
   if (!rendered) co_return unavailable(rendered.error().message);
   if (!response) co_return response;
@@ -217,7 +217,7 @@ Task<Expected<std::string>> serve_items(const Context& context, Expected<ItemReq
   if (error) co_return *error;
   if (request.collection_metrics) co_await measure_collections(context, request);
   Expected<std::string> response;
-  if (request.reads() && context.call.services.needs_lane(returned_bytes(request.actions)))
+  if (request.reads() && needs_lane(returned_bytes(request.actions)))
     response = co_await large_response(context, request, memory);
   else
     response = item_response(request);

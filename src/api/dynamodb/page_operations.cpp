@@ -42,7 +42,7 @@ class ReservedPage : public PageBuilder {
     std::size_t bytes = 0;
     for (const strong::Listed& item : items) bytes += item.value.bytes.size();
     memory_.hold(bytes);
-    if (!filters_ || !call_.services.needs_lane(bytes)) co_return add_listed(items, *this);
+    if (!filters_ || !needs_lane(bytes)) co_return add_listed(items, *this);
     strong::Outcome<void> added;
     const auto work = [&] { added = add_listed(items, *this); };
     const std::optional<ApiError> late = co_await run_on_lane(call_, work);
@@ -90,7 +90,7 @@ Task<strong::Outcome<void>> read_index(strong::Service& service, strong::Target 
 
 Task<strong::Outcome<void>> fill_page(const Context& context, const PagePlan& plan, bool reverse,
                                       ReservedPage& page) {
-  strong::Service& service = *context.services().strong;
+  strong::Service& service = context.services().strong;
   strong::Target target = context.target();
   target.tables.push_back(plan.table->id);
   if (plan.index != nullptr) {

@@ -55,10 +55,9 @@ OperationTimer::OperationTimer(const Services& services, Instant received)
 
 void OperationTimer::record(kv::Operation operation, const kv::KeyName& name,
                             OperationStatus status) const {
-  if (recorder_ == nullptr) return;
   const kv::Journey journey{
       .arrived = received_, .queue = began_ - received_, .coordinate = clock_.now() - began_};
-  recorder_->record(operation, name, journey, status);
+  recorder_.record(operation, name, journey, status);
 }
 
 }  // namespace ouro::api

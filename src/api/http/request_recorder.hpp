@@ -71,7 +71,7 @@ class OperationTimer {
   void record(kv::Operation operation, const kv::KeyName& name, OperationStatus status) const;
 
  private:
-  RequestRecorder* recorder_;  // null: nothing is recorded
+  RequestRecorder& recorder_;
   const Clock& clock_;
   Instant received_;
   Instant began_;

@@ -65,43 +65,41 @@ struct Services {
   Random& random;  ///< Of request ids and new keys.
   NodeId self{};
   Unready unready;
-  kv::Hints* hints = nullptr;
-  kv::RepairDesk* repair = nullptr;  ///< Of the whole cluster.
-  kv::Forensics* forensics = nullptr;
+  kv::Hints& hints;
+  kv::RepairDesk& repair;  ///< Of the whole cluster.
+  kv::Forensics& forensics;
   /// By which clients may call this node (Host), besides its address; "*": any.
   std::vector<std::string> names{};
-  std::function<HealthSigns()> signs{};  ///< How the node is. Must not wait.
-  // Null where there is but a handler, in tests:
-  const NodeDocuments* documents = nullptr;
-  Observatory* observatory = nullptr;
-  Loop* loop = nullptr;  ///< The handler's own.
-  Tracer* tracer = nullptr;
-  HttpCounts* counts = nullptr;
+  std::function<HealthSigns()> signs;  ///< How the node is. Must not wait.
+  const NodeDocuments& documents;
+  Observatory& observatory;
+  Loop& loop;  ///< The handler's own.
+  Tracer& tracer;
+  HttpCounts& counts;
   /// Hears of every answer about data that is late or that a node is to blame for. Must not wait.
-  std::function<void(const Trouble&)> trouble{};
-  kv::Together* together = nullptr;  ///< Null: writes of a batch go one by one.
+  std::function<void(const Trouble&)> trouble;
+  kv::Together& together;
   /// Requested on the handler's loop when the node drains. Routes that may wait long end on it.
   std::stop_token shutdown{};
-  kv::BackupSource* backup = nullptr;
-  strong::Service* strong = nullptr;
-  strong::Admin* strong_admin = nullptr;
-  std::function<TimeState()> time_state = [] { return TimeState::steady; };  ///< Of `clock`.
-  kv::EagerReader* reader = nullptr;    ///< Null: reads go through `coordinator`.
-  RequestRecorder* recorder = nullptr;  ///< Null: operations are not recorded.
-  kv::Querier* querier = nullptr;       ///< Null: there are no indexes.
-  Meter* meter = nullptr;               ///< Null: usage is not counted.
-  Lane* lane = nullptr;                 ///< For large bodies. Null: they are processed on the loop.
+  kv::BackupSource& backup;
+  strong::Service& strong;
+  strong::Admin& strong_admin;
+  std::function<TimeState()> time_state;  ///< Of `clock`.
+  kv::EagerReader& reader;
+  RequestRecorder& recorder;
+  kv::Querier& querier;
+  Meter& meter;
+  Lane& lane;                                 ///< For large bodies.
   std::shared_ptr<ReadBudget> read_budget{};  ///< Set by the handler.
-  const kv::WriteGuard* former_keys = nullptr;
+  const kv::WriteGuard& former_keys;
   /// A bucket that CreateTable creates gets aws_settings=record.
   bool record_aws_settings = false;
 
-  /// Whether so many bytes of JSON would occupy the loop for too long, and there is a lane.
-  bool needs_lane(std::size_t bytes) const {
-    return bytes > (std::size_t{256} << 10) && lane != nullptr;
-  }
   /// This node's opinion.
   bool reachable(NodeId node) const { return node == self || peers.reachable(node); }
 };
+
+/// Whether so many bytes of JSON would occupy the loop for too long, and belong on Services::lane.
+constexpr bool needs_lane(std::size_t bytes) { return bytes > (std::size_t{256} << 10); }
 
 }  // namespace ouro::api

@@ -218,7 +218,7 @@ std::vector<Task<void>> batch_tasks(Batch& batch, std::vector<BatchItem*>& items
       others.push_back(key);
   }
   std::vector<Task<void>> tasks;
-  if (group.size() > 1 && batch.call.services.together != nullptr) {
+  if (group.size() > 1) {
     if (group.size() > kv::slice_operations) split_slices(batch.call, group, tasks);
     tasks.push_back(execute_together(batch.call, std::move(group)));
     keys = std::move(others);
@@ -244,9 +244,8 @@ void charge_buckets(Meter& meter, const KeyBatch& batch) {
 
 /// None of the operations was begun.
 HttpResponse refuse(const Call& call, const KeyBatch& batch, const Problem& problem) {
-  if (call.services.recorder != nullptr)
-    for (const BatchItem& item : batch.items)
-      call.services.recorder->count(recorded_as(item.request.verb), operation_status(problem));
+  for (const BatchItem& item : batch.items)
+    call.services.recorder.count(recorded_as(item.request.verb), operation_status(problem));
   return problem_response(problem, call.asked);
 }
 
@@ -304,7 +303,7 @@ Task<HttpResponse> run_batch(Call call) {
   std::vector<Task<void>> tasks = batch_tasks(running, admitted);
   const kv::Outcome<void> done = co_await call.services.batcher.run(std::move(tasks));
   if (!done) co_return refuse(call, batch, problem_of(done.error()));
-  if (call.services.meter != nullptr) charge_buckets(*call.services.meter, batch);
+  charge_buckets(call.services.meter, batch);
   HttpResponse response = json_response(call.asked, results_json(batch, call.asked.trace));
   if (running.arrived > 0) memory.hold(response.body.size());  // failures say nothing about sizes
   if (batch.warning) add_warning(response, *batch.warning);

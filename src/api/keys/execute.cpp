@@ -31,9 +31,8 @@ kv::WriteTerms write_terms(const KeyRequest& request) {
 }
 
 void record_journey(const Call& call, const KeyOperation& operation, OperationStatus status) {
-  if (call.services.recorder != nullptr)
-    call.services.recorder->record(recorded_as(operation.request.verb), operation.request.name,
-                                   operation.result.journey, status);
+  call.services.recorder.record(recorded_as(operation.request.verb), operation.request.name,
+                                operation.result.journey, status);
 }
 
 void finish_read(const Call& call, KeyOperation& operation) {
@@ -65,9 +64,8 @@ Continuation read_replicas(const Call& call, KeyOperation& operation) {
     get.partial.suffices = [&fields, is_head](const kv::FoundValue& value, WallTime now) {
       return slice_suffices(fields, is_head, value, now);
     };
-  if (call.services.reader == nullptr) return await_read(call, operation, get, {});
   Continuation rest =
-      call.services.reader->start_get(get, operation.result.journey, operation.result.found);
+      call.services.reader.start_get(get, operation.result.journey, operation.result.found);
   if (rest.valid()) return await_read(call, operation, get, std::move(rest));
   finish_read(call, operation);
   return {};
@@ -145,7 +143,7 @@ Task<kv::ManyWritten> send_together(const Call& call, std::vector<KeyOperation*>
         writes.emplace_back(kv_remove(each->request));
     }
     Task<kv::ManyWritten> writing =
-        call.services.together->write_together(std::move(writes), deadline, call.asked.trace);
+        call.services.together.write_together(std::move(writes), deadline, call.asked.trace);
     if (std::erase_if(operations, fail_if_fenced) == 0) return writing;
   }
 }

@@ -34,7 +34,7 @@ std::optional<Problem> read_conditions(const Call& call, const KeyRequest& reque
 Task<strong::Outcome<strong::TxnResult>> send_to_shard(const Call& call, const KeyRequest& request,
                                                        strong::Txn&& txn) {
   txn.then.push_back(shard_operation(request));
-  return call.services.strong->execute({request.name.bucket, request.deadline}, std::move(txn));
+  return call.services.strong.execute({request.name.bucket, request.deadline}, std::move(txn));
 }
 
 /// Fills in Ouro-Replicas and the like. Every read and write is confirmed by a majority.

@@ -59,13 +59,12 @@ Task<HttpResponse> get_bucket_history(Call call) {
   if (const cluster::StrongBucket* const sharded = view->strong(call.name.bucket)) {
     const Checked<strong::Target> target = strong_target(call);
     if (!target) co_return problem_response(target.error(), call.asked);
-    const auto logs = co_await call.services.strong->history(*target);
+    const auto logs = co_await call.services.strong.history(*target);
     if (!logs) co_return failure_response(logs.error(), call.asked);
     put_shard_logs(document, *logs, sharded->first_shards());
   } else {
     kv::RepairStatus status;
-    if (bucket.watch && call.services.repair != nullptr)
-      status = co_await call.services.repair->status(false);
+    if (bucket.watch) status = co_await call.services.repair.status(false);
     put_replica_log(document, status.history[kv::bucket_hash(call.name.bucket)],
                     call.services.clock.wall());
   }

@@ -26,7 +26,7 @@ Task<HttpResponse> get_strong_key_report(Call call) {
   get.then.emplace_back().key = call.name.key;
   strong::Target target{bucket, with.clock.now() + step_time};
   strong::Outcome<strong::TxnResult> read =
-      co_await with.strong->execute(std::move(target), std::move(get));
+      co_await with.strong.execute(std::move(target), std::move(get));
   report.as_of = with.clock.wall();
   if (!read && !read.error().retryable()) co_return failure_response(read.error(), call.asked);
   if (!read)
@@ -36,7 +36,7 @@ Task<HttpResponse> get_strong_key_report(Call call) {
 
   strong::AdminRequest survey{bucket, origin_of(call), with.clock.now() + step_time};
   const Result<std::vector<strong::ShardStatus>> shards =
-      co_await with.strong_admin->status(std::move(survey));
+      co_await with.strong_admin.status(std::move(survey));
   if (!shards) co_return problem_response(problem_of(shards.error(), false), call.asked);
   const auto view = with.metadata.view();
   report.token = kv::token_of_key(view->hash_seed(), bucket, view->bucket(bucket), call.name.key);

@@ -40,11 +40,10 @@ Task<strong::Outcome<Answer>> recorded(const Call& call, kv::Operation operation
 Task<strong::Outcome<strong::LockGrant>> acquire_recorded(const Call& call, strong::Target target,
                                                           strong::Acquire acquire) {
   const bool may_wait = acquire.wait > Duration();
-  auto acquiring = call.services.strong->acquire_lock(std::move(target), std::move(acquire));
+  auto acquiring = call.services.strong.acquire_lock(std::move(target), std::move(acquire));
   if (!may_wait) co_return co_await recorded(call, kv::Operation::put, std::move(acquiring));
   strong::Outcome<strong::LockGrant> grant = co_await std::move(acquiring);
-  if (call.services.recorder != nullptr)
-    call.services.recorder->count(kv::Operation::put, operation_status(grant));
+  call.services.recorder.count(kv::Operation::put, operation_status(grant));
   co_return grant;
 }
 
@@ -57,7 +56,7 @@ Task<HttpResponse> grant_lease(Call call) {
   if (!ttl) co_return problem_response(ttl.error(), call.asked);
   const strong::Outcome<strong::Lease> lease =
       co_await recorded(call, kv::Operation::put,
-                        call.services.strong->grant_lease(*target, *ttl, strong_caller(call)));
+                        call.services.strong.grant_lease(*target, *ttl, strong_caller(call)));
   audit_lease(call, lease ? strong::format_revision(lease->id) : "");
   if (!lease) co_return failure_response(lease.error(), call);
   HttpResponse response = json_response(call.asked, lease_json(*lease, false), 201);
@@ -72,9 +71,8 @@ Task<HttpResponse> renew_lease(Call call) {
   if (!target) co_return problem_response(target.error(), call.asked);
   const strong::Revision id = revision_or_zero(call.name.key);
   audit_lease(call, strong::format_revision(id));
-  const strong::Outcome<strong::Lease> lease =
-      co_await recorded(call, kv::Operation::put,
-                        call.services.strong->renew_lease(*target, id, strong_caller(call)));
+  const strong::Outcome<strong::Lease> lease = co_await recorded(
+      call, kv::Operation::put, call.services.strong.renew_lease(*target, id, strong_caller(call)));
   if (!lease) co_return failure_response(lease.error(), call);
   co_return json_response(call.asked, lease_json(*lease, false));
 }
@@ -84,7 +82,7 @@ Task<HttpResponse> get_lease(Call call) {
   if (!target) co_return problem_response(target.error(), call.asked);
   strong::Outcome<strong::Lease> lease =
       co_await recorded(call, kv::Operation::get,
-                        call.services.strong->show_lease(*target, revision_or_zero(call.name.key)));
+                        call.services.strong.show_lease(*target, revision_or_zero(call.name.key)));
   if (!lease) co_return failure_response(lease.error(), call);
   std::erase_if(lease->locks, [&call](const std::string& name) {
     return !call.caller.may(Verb::lock, call.name.bucket, name);
@@ -99,7 +97,7 @@ Task<HttpResponse> revoke_lease(Call call) {
   audit_lease(call, strong::format_revision(id));
   const strong::Outcome<void> revoked =
       co_await recorded(call, kv::Operation::remove,
-                        call.services.strong->revoke_lease(*target, id, strong_caller(call)));
+                        call.services.strong.revoke_lease(*target, id, strong_caller(call)));
   if (!revoked) co_return failure_response(revoked.error(), call);
   co_return new_response(204, call.asked);
 }
@@ -133,7 +131,7 @@ Task<HttpResponse> release_lock(Call call) {
   strong::Fence fence{call.name.key, revision_or_zero(*token)};
   const strong::Outcome<void> released = co_await recorded(
       call, kv::Operation::remove,
-      call.services.strong->release_lock(*target, std::move(fence), strong_caller(call)));
+      call.services.strong.release_lock(*target, std::move(fence), strong_caller(call)));
   if (!released) co_return failure_response(released.error(), call);
   co_return new_response(204, call.asked);
 }
@@ -142,7 +140,7 @@ Task<HttpResponse> get_lock(Call call) {
   const Checked<strong::Target> target = strong_target(call);
   if (!target) co_return problem_response(target.error(), call.asked);
   const strong::Outcome<strong::HeldLock> lock = co_await recorded(
-      call, kv::Operation::get, call.services.strong->show_lock(*target, call.name.key));
+      call, kv::Operation::get, call.services.strong.show_lock(*target, call.name.key));
   if (!lock) co_return failure_response(lock.error(), call);
   co_return json_response(call.asked, held_lock_json(*lock));
 }
@@ -158,7 +156,7 @@ Task<HttpResponse> list_locks(Call call) {
   strong::HeldLocks visible{{}, true};
   while (visible.more && visible.locks.empty()) {
     strong::Outcome<strong::HeldLocks> page = co_await recorded(
-        call, kv::Operation::scan, call.services.strong->list_locks(*target, after, *limit));
+        call, kv::Operation::scan, call.services.strong.list_locks(*target, after, *limit));
     if (!page) co_return failure_response(page.error(), call);
     visible = *std::move(page);
     if (!visible.locks.empty()) after = visible.locks.back().name;

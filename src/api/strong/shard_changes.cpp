@@ -98,7 +98,7 @@ Task<OpenedChanges> shard_changes(const Services& services, kv::Watch watch) {
   wanted.recent_only = watch.recent_only;
   if (watch.since_time) wanted.from = std::max<WallTime>(*watch.since_time, 1);
   strong::Outcome<std::unique_ptr<strong::Feed>> feed =
-      co_await services.strong->watch(std::move(target), std::move(wanted));
+      co_await services.strong.watch(std::move(target), std::move(wanted));
   if (!feed) co_return problem_of(feed.error());
   co_return std::unique_ptr<ChangeSource>(
       std::make_unique<ShardChanges>(std::move(*feed), services.clock, watch.marks));

@@ -14,7 +14,7 @@ namespace {
 class ShardPages final : public PageSource {
  public:
   ShardPages(const Services& services, const kv::List& list, bool snapshot)
-      : service_(*services.strong),
+      : service_(services.strong),
         clock_(services.clock),
         bucket_(list.bucket),
         list_{list.prefix, list.start, list.end, list.limit,
@@ -57,7 +57,7 @@ Task<Checked<kv::Listing>> read_shard_values(strong::Service& service, bool snap
 }  // namespace
 
 ValueScan shard_values(const Services& services, bool snapshot) {
-  return {std::bind_front(read_shard_values, std::ref(*services.strong), snapshot), snapshot};
+  return {std::bind_front(read_shard_values, std::ref(services.strong), snapshot), snapshot};
 }
 
 std::optional<Problem> problem_with_shard_list(const Call& call) {

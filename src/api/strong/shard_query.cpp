@@ -30,7 +30,7 @@ std::vector<std::string> ShardQuery::caseless_paths() const {
 Task<Checked<kv::QueryPage>> ShardQuery::read(strong::IndexQuery page, Instant deadline) const {
   strong::Target target{bucket_, deadline};
   strong::Outcome<kv::QueryPage> matches =
-      co_await services_.strong->query(std::move(target), std::move(page));
+      co_await services_.strong.query(std::move(target), std::move(page));
   if (!matches) co_return problem_of(matches.error());
   const std::shared_ptr<const cluster::View> now = services_.metadata.view();
   if (definition_ == nullptr || std::ranges::count(now->indexes(bucket_), definition_->id,

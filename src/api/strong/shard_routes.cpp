@@ -26,7 +26,7 @@ Task<HttpResponse> get_shards(Call call) {
   if (!target) co_return problem_response(target.error(), call.asked);
   strong::AdminRequest request{target->bucket, origin_of(call), target->deadline};
   const Result<std::vector<strong::ShardStatus>> shards =
-      co_await call.services.strong_admin->status(std::move(request));
+      co_await call.services.strong_admin.status(std::move(request));
   if (!shards) co_return shard_error_response(call, shards.error(), false);
   co_return json_response(call.asked,
                           shards_json(*shards, *call.services.metadata.view(), target->bucket));
@@ -44,7 +44,7 @@ Task<HttpResponse> recover_shards(Call call) {
         call.asked);
   strong::AdminRequest request{target->bucket, origin_of(call), target->deadline};
   const Result<std::vector<unsigned>> recovered =
-      co_await call.services.strong_admin->recover(std::move(request));
+      co_await call.services.strong_admin.recover(std::move(request));
   if (!recovered) co_return shard_error_response(call, recovered.error(), true);
   call.caller.describe_change("forced recovery of " + std::to_string(recovered->size()) +
                               " shards of bucket " + target->bucket);

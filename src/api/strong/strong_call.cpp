@@ -48,9 +48,9 @@ Task<strong::Outcome<strong::TxnResult>> await_recorded(
   strong::Outcome<strong::TxnResult> outcome = co_await std::move(executing);
   kv::KeyName name{call.name.bucket, keys.empty() ? std::string() : std::move(keys.front())};
   timer.record(operation, name, operation_status(outcome));
-  for (std::size_t i = 1; i < keys.size() && call.services.recorder != nullptr; ++i) {
+  for (std::size_t i = 1; i < keys.size(); ++i) {
     name.key = std::move(keys[i]);
-    call.services.recorder->note_key(name);
+    call.services.recorder.note_key(name);
   }
   co_return outcome;
 }
@@ -63,7 +63,7 @@ Task<strong::Outcome<strong::TxnResult>> execute_recorded(const Call& call, stro
   const kv::Operation operation = operation_of(txn);
   std::vector<std::string> keys = keys_of(txn);
   return await_recorded(call, operation, std::move(keys),
-                        call.services.strong->execute(std::move(target), std::move(txn)));
+                        call.services.strong.execute(std::move(target), std::move(txn)));
 }
 
 bool is_strong_bucket(const Services& services, std::string_view bucket) {

@@ -102,9 +102,9 @@ class UpdateRun {
   Task<strong::Outcome<strong::Reserved>> reserve(strong::Reserve request) const {
     const Instant now = call_.services.clock.now();
     const Duration time = std::min<Duration>((target_.deadline - now) / 4, reservation_timeout);
-    return call_.services.strong->reserve({target_.bucket, now + time},
-                                          index_.key_prefix(request_.candidates->prefix),
-                                          std::move(request));
+    return call_.services.strong.reserve({target_.bucket, now + time},
+                                         index_.key_prefix(request_.candidates->prefix),
+                                         std::move(request));
   }
 
   Task<void> reserve_candidates() {
@@ -143,7 +143,7 @@ class UpdateRun {
     const OperationTimer timer(call_.services);
     strong::Txn txn = transaction_for(key);
     const strong::Outcome<strong::TxnResult> outcome =
-        co_await call_.services.strong->execute(target_, std::move(txn));
+        co_await call_.services.strong.execute(target_, std::move(txn));
     timer.record(request_.patch ? kv::Operation::put : kv::Operation::remove, {target_.bucket, key},
                  operation_status(outcome));
     if (outcome && !outcome->succeeded) co_return;

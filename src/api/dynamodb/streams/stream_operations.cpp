@@ -80,7 +80,7 @@ bool may_have_shard(const Context& context, const cluster::TableStream& stream,
 Task<Expected<strong::StreamPage>> read_stream_page(const Context& context, unsigned shard,
                                                     strong::StreamCall request) {
   const OperationTimer timer(context.services(), context.call.request.received);
-  auto reading = context.services().strong->read_stream(context.target(), {shard}, request);
+  auto reading = context.services().strong.read_stream(context.target(), {shard}, request);
   auto pages = co_await std::move(reading);
   if (request.limit > 0)
     timer.record(kv::Operation::scan, context.call.name, operation_status(pages));
@@ -126,7 +126,7 @@ Task<Expected<std::string>> describe_stream(Context& context) {
   Lineage lineage = trace_lineage(**table, reports);
   while (!lineage.missing.empty()) {
     auto pages =
-        co_await context.services().strong->read_stream(context.target(), lineage.missing, survey);
+        co_await context.services().strong.read_stream(context.target(), lineage.missing, survey);
     if (!pages) co_return error_of(pages.error());
     for (std::size_t at = 0; at < pages->size(); ++at)
       reports.emplace(lineage.missing[at], std::move((*pages)[at]));
@@ -201,7 +201,7 @@ Task<Expected<std::string>> get_records(Context& context) {
   const auto render = [&] {
     json = stream_records_json(**table, iterator.shard, page->records, *next);
   };
-  if (with.needs_lane(bytes)) {
+  if (needs_lane(bytes)) {
     const std::optional<ApiError> late = co_await run_on_lane(context.call, render);
     if (late) co_return *late;
   } else {

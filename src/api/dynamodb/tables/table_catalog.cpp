@@ -114,7 +114,7 @@ Task<std::vector<SharedTable>> TableCatalog::list() {
 Task<strong::TableSurvey> TableCatalog::survey(std::uint64_t id) {
   strong::Target target{call_.name.bucket, within(optional_step_time)};
   if (id != 0) target.tables.push_back(id);
-  return call_.services.strong->survey_tables(std::move(target));
+  return call_.services.strong.survey_tables(std::move(target));
 }
 
 Task<SharedTable> TableCatalog::advance(SharedTable table, const strong::TableSurvey& shards) {

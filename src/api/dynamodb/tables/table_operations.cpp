@@ -87,13 +87,12 @@ Task<Expected<ProtectionOffer>> protection_offer(const Context& context, TableCa
           : with.record_aws_settings;
   if (offer.records || context.body["SSESpecification"]["Enabled"].boolean() != true)
     co_return offer;
-  if (with.documents == nullptr) co_return unavailable("This node cannot ask the other members");
-  auto asking = with.documents->of_all({"vitals"}, {}, members_time);
+  auto asking = with.documents.of_all({"vitals"}, {}, members_time);
   const std::vector<NodeDocument> vitals = co_await std::move(asking);
   offer.gaps = encryption_gaps(*offer.state, vitals);
   if (offer.gaps.plain.empty()) co_return offer;
   // Vitals lag by seconds, so a node may have started, or finished a rewrite, since.
-  auto scanning = with.documents->of_all({"encryption"}, {}, members_time);
+  auto scanning = with.documents.of_all({"encryption"}, {}, members_time);
   const std::vector<NodeDocument> statuses = co_await std::move(scanning);
   for (const NodeDocument& status : statuses)
     if (confirms_encryption(status.text)) std::erase(offer.gaps.plain, status.node);

@@ -36,15 +36,15 @@ std::string list_documents(WallTime now, std::vector<NodeDocument> nodes, const 
 /// An empty `name` stands for the document that the path names.
 Task<HttpResponse> ask_nodes(Call call, CombineDocuments combine, std::string name = {}) {
   if (name.empty()) name = document_name(call.request.head.target);
-  const NodeDocuments* const documents = call.services.documents;
+  const NodeDocuments& documents = call.services.documents;
   DocumentRequest request{std::move(name), std::move(call.query)};
-  if (documents == nullptr || !documents->has(request.name))
+  if (!documents.has(request.name))
     co_return refused("no_such_route", "this node has no /v1/" + request.name, call.asked);
   const std::string only = request.parameter("node");
   std::erase_if(request.parameters, [](const auto& entry) { return entry.first == "node"; });
   const Duration patience =
       request.name == "reload" ? NodeDocuments::reload_time : NodeDocuments::peer_time;
-  std::vector<NodeDocument> nodes = co_await documents->of_all(request, only, patience);
+  std::vector<NodeDocument> nodes = co_await documents.of_all(request, only, patience);
   if (nodes.empty())
     co_return refused("unknown_node", "there is no node named \"" + only + "\" in this cluster",
                       call.asked);
@@ -79,11 +79,9 @@ Task<HttpResponse> get_bucket_size(Call call) {
   if (!call.caller.may(Verb::monitor))
     if (const auto denied = check_bucket(call, Verb::list, call.name.bucket))
       co_return problem_response(*denied, call.asked);
-  const NodeDocuments* const documents = call.services.documents;
-  if (documents == nullptr)
-    co_return refused("no_such_route", "this node does not measure buckets", call.asked);
+  const NodeDocuments& documents = call.services.documents;
   DocumentRequest request{bucket_size_document, {{"bucket", call.name.bucket}}};
-  const std::vector<NodeDocument> nodes = co_await documents->of_all(std::move(request));
+  const std::vector<NodeDocument> nodes = co_await documents.of_all(std::move(request));
   co_return json_response(call.asked, bucket_size_json(call.name.bucket, nodes));
 }
 

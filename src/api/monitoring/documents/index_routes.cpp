@@ -41,7 +41,7 @@ Task<void> read_shard_progress(const Services& with, std::string bucket,
   ids.reserve(statuses.size());
   for (const IndexStatus& status : statuses) ids.push_back(status.definition.id);
   strong::Target target{std::move(bucket), with.clock.now() + shard_progress_time};
-  auto progress = co_await with.strong->index_progress(std::move(target), std::move(ids));
+  auto progress = co_await with.strong.index_progress(std::move(target), std::move(ids));
   for (std::size_t i = 0; progress && i < statuses.size(); ++i)
     set_progress(statuses[i], std::move(progress->at(i)));
 }
@@ -51,11 +51,8 @@ using StatusesByBucket = std::map<std::string, std::vector<IndexStatus>>;
 /// Fills in the statuses of all eventual buckets, with one request to each node.
 Task<void> read_node_progress(const Call& call, const cluster::View& view, StatusesByBucket& all) {
   const Services& with = call.services;
-  std::vector<NodeDocument> nodes;
-  if (with.documents != nullptr) {
-    DocumentRequest request{index_builds_document, {{"bucket", call.name.bucket}}};
-    nodes = co_await with.documents->of_all(std::move(request));
-  }
+  DocumentRequest request{index_builds_document, {{"bucket", call.name.bucket}}};
+  const std::vector<NodeDocument> nodes = co_await with.documents.of_all(std::move(request));
   const std::map<NodeId, IndexReports> reports = parse_index_builds(view, nodes);
   const auto reachable = [&with](NodeId node) { return with.reachable(node); };
   for (auto& [bucket, statuses] : all)

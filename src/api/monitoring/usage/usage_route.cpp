@@ -20,14 +20,11 @@ Task<HttpResponse> get_usage(Call call) {
   if (limit < 1 || limit > reported_buckets_max)
     co_return problem_response(
         bad_parameter("limit must be 1 to " + std::to_string(reported_buckets_max)), call.asked);
-  const NodeDocuments* const documents = call.services.documents;
-  if (documents == nullptr)
-    co_return problem_response(Problem(404, "no_such_route", "this node has no /v1/usage"),
-                               call.asked);
+  const NodeDocuments& documents = call.services.documents;
   DocumentRequest sizes{size_report_document, {{"all", "1"}}};
   DocumentRequest rates{traffic_document};
-  const std::vector<NodeDocument> parts = co_await documents->of_all(std::move(sizes));
-  const std::vector<NodeDocument> traffic = co_await documents->of_all(std::move(rates));
+  const std::vector<NodeDocument> parts = co_await documents.of_all(std::move(sizes));
+  const std::vector<NodeDocument> traffic = co_await documents.of_all(std::move(rates));
   const auto view = call.services.metadata.view();
   std::string body = usage_json(traffic, sum_size_reports(parts, *view, {}), *view, limit);
   co_return json_response(call.asked, std::move(body));

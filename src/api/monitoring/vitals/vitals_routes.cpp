@@ -52,13 +52,6 @@ std::uint8_t parse_topics(std::string_view list) {
   return topics == 0 ? 7 : static_cast<std::uint8_t>(topics);
 }
 
-/// Where there is but a handler nothing speaks against it.
-HealthSigns signs_of(const Call& call) {
-  HealthSigns well;
-  well.knows_cluster = true;
-  return call.services.signs ? call.services.signs() : well;
-}
-
 HttpResponse probed(const Call& call, std::string_view word,
                     const std::vector<HealthCheck>& checks) {
   return probe_response(call.asked, word, checks, has_flag(call, "verbose"));
@@ -67,14 +60,13 @@ HttpResponse probed(const Call& call, std::string_view word,
 }  // namespace
 
 HttpResponse get_livez(const Call& call) {
-  return probed(call, "alive", liveness_checks(signs_of(call)));
+  return probed(call, "alive", liveness_checks(call.services.signs()));
 }
 
 HttpResponse get_readyz(const Call& call) {
-  HealthSigns signs = signs_of(call);
-  if (call.services.unready)
-    for (const std::string& reason : call.services.unready())
-      signs.retreat += (signs.retreat.empty() ? "" : "; ") + reason;
+  HealthSigns signs = call.services.signs();
+  for (const std::string& reason : call.services.unready())
+    signs.retreat += (signs.retreat.empty() ? "" : "; ") + reason;
   std::vector<HealthCheck> checks = readiness_checks(signs);
   if (has_flag(call, "quorum")) checks.push_back(quorum_check(call.services));
   return probed(call, "ready", checks);
@@ -88,13 +80,13 @@ HttpResponse get_metrics(const Call& call) {
   HttpResponse response = new_response(200, call.asked);
   vary_by_accept(response);
   response.set("Content-Type", std::string(content_type_of(format)));
-  set_body(response, call.asked, SharedBytes(call.services.observatory->metrics().text(format)));
+  set_body(response, call.asked, SharedBytes(call.services.observatory.metrics().text(format)));
   return response;
 }
 
 Task<HttpResponse> get_overview(Call call) {
-  const Lookout lookout(call.services.observatory->instruments(), *call.services.documents,
-                        *call.services.loop);
+  const Lookout lookout(call.services.observatory.instruments(), call.services.documents,
+                        call.services.loop);
   const OverviewParts parts = co_await lookout.look();
   co_return json_response(call.asked, overview_json(parts));
 }
@@ -106,8 +98,8 @@ Task<HttpResponse> get_events(Call call) {
         Problem(400, "bad_parameter",
                 "topics must be a comma-separated list of overview, metrics and events"),
         call.asked);
-  const auto stream = std::make_shared<EventStream>(call.services.observatory->events(),
-                                                    *call.services.loop, topics);
+  const auto stream =
+      std::make_shared<EventStream>(call.services.observatory.events(), call.services.loop, topics);
   std::string last_id(call.request.head.field("Last-Event-ID"));
   const Status begun = co_await stream->begin(std::move(last_id));
   if (!begun) {

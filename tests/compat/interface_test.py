@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Everything in each release's interface is still there. Additions pass and removals fail.
 
-The lists are tests/golden/interface-VERSION.txt, as interface.py printed them for the releases.
+The lists are tests/golden/interface-VERSION.txt, each with what its release added, as interface.py printed it.
 """
 import copy
 import time
@@ -11,10 +11,9 @@ import interface
 import servers
 from declared_interface import command_facts, metric_facts, openapi_facts
 from observed_interface import field_facts
-from releases import GOLDEN, RELEASES
+from releases import RELEASES
 
-RELEASED = {release.version: interface.parse((GOLDEN / f"interface-{release.version}.txt").read_text())
-            for release in RELEASES}
+RELEASED = {release.version: interface.added_by(release) for release in RELEASES}
 SAMPLING_SECONDS = 60
 
 

@@ -34,7 +34,7 @@ import golden_types
 import make_golden_additions as additions
 import servers
 from golden_cluster import LONGEST_TTL, NAMES, WRITTEN_AT
-from releases import RELEASES, Release
+from releases import Release, release_of
 from servers import Server, output_of
 from stored_values import bytes_of, escape, read_values
 
@@ -399,8 +399,7 @@ def record(write, binary, names, output):
 
 
 def main(binary, output):
-    version = json.loads(output_of(servers.run(binary, "version", "--json")))["version"]
-    [release] = [release for release in RELEASES if release.version == version]
+    release = release_of(binary)
     expected = record(functools.partial(write_cluster, release), binary, NAMES, output)
     if release.has_regions:
         for folder, module in (("regions", golden_regions), ("transfer", golden_transfer)):

@@ -94,3 +94,9 @@ V0_3_0 = Release("0.3.0", level=3)
 V0_4_0 = Release("0.4.0", level=4)
 V0_5_0 = Release("0.5.0", level=5)
 RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0)
+
+
+def release_of(binary: str) -> Release:
+    version = json.loads(subprocess.check_output([binary, "version", "--json"]))["version"]
+    [release] = [release for release in RELEASES if release.version == version]
+    return release

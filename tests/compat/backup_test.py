@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The current build lists, verifies, restores and prunes the backups that a release wrote.
 
-They are in tests/golden/cluster-VERSION; make_golden_additions.py shows when they were taken.
+They are in tests/golden/cluster-VERSION; make_golden_additions.py and golden_history.py show when they were taken.
 """
 import datetime
 import json
@@ -15,8 +15,9 @@ import servers
 from golden_additions import access_of
 from golden_cluster import NAMES, copy_golden
 from golden_documents import assert_documents
+from golden_history import BackupLogs
 from golden_types import assert_every_type
-from releases import V0_2_0, V0_3_0, V0_4_0, V0_5_0
+from releases import V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0
 from servers import CURRENT, output_of
 from stored_values import bytes_of, content_of, escape, read_values, unexpired
 
@@ -122,6 +123,14 @@ class Backups040(Backups, unittest.TestCase):
 
 class Backups050(Backups, unittest.TestCase):
     release = V0_5_0
+
+
+class Backups060(Backups, unittest.TestCase):
+    release = V0_6_0
+
+
+class BackupLogs060(BackupLogs, unittest.TestCase):
+    release = V0_6_0
 
 
 if __name__ == "__main__":

@@ -5,9 +5,12 @@ from typing import Any
 import servers
 from servers import Server
 
+STREAM_OPERATIONS = ("ListStreams", "DescribeStream", "GetShardIterator", "GetRecords")
+
 
 def headers_of(operation: str) -> dict[str, str]:
-    return {"X-Amz-Target": f"DynamoDB_20120810.{operation}", "Content-Type": "application/x-amz-json-1.0"}
+    service = "DynamoDBStreams" if operation in STREAM_OPERATIONS else "DynamoDB"
+    return {"X-Amz-Target": f"{service}_20120810.{operation}", "Content-Type": "application/x-amz-json-1.0"}
 
 
 def call(node: Server, operation: str, **request: Any) -> dict:

@@ -1,12 +1,40 @@
-"""Private copies of a release's golden cluster."""
+"""Private copies of a release's golden cluster, and the clock that it runs on."""
+import pathlib
 import re
 import shutil
+import time
 
 import servers
 
 NAMES = ["n1", "n2", "n3"]
 WRITTEN_AT = 1_735_689_600  # 2025-01-01, by the clocks of the nodes that wrote it
 LONGEST_TTL = 999_999_999
+
+# A node that is started under libfaketime hangs.
+CLOCK_SOURCE = """\
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+int clock_gettime(clockid_t clock, struct timespec* now) {
+  const int result = syscall(SYS_clock_gettime, clock, now);
+  if (result == 0 && clock == CLOCK_REALTIME) now->tv_sec += SHIFT;
+  return result;
+}
+time_t time(time_t* copy) {
+  struct timespec now;
+  clock_gettime(CLOCK_REALTIME, &now);
+  return copy ? (*copy = now.tv_sec) : now.tv_sec;
+}
+"""
+
+
+def clock_set_to(unix_seconds: int, directory: pathlib.Path) -> dict[str, str]:
+    """Builds a library that shifts the wall clock, and returns the variable that loads it."""
+    source, library = directory / "clock.c", directory / "clock.so"
+    source.write_text(CLOCK_SOURCE)
+    servers.output_of(servers.run("cc", "-shared", "-fPIC", f"-DSHIFT={unix_seconds - int(time.time())}",
+                                  source, "-o", library))
+    return {"LD_PRELOAD": str(library)}
 
 
 def copy_golden(release, add_cleanup, folder="."):

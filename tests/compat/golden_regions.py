@@ -115,11 +115,12 @@ class Regions:
 
     @classmethod
     def setUpClass(cls):
+        level = servers.highest_level_above(cls.release.level) if cls.raises_level else None
         cls.nodes = golden_servers(cls.release, cls.addClassCleanup, "regions")
         servers.start_each({node: cls.release.binary if node.name in cls.old_nodes else CURRENT for node in cls.nodes})
         servers.wait_until_connected(cls.nodes)
-        if cls.raises_level:
-            servers.raise_feature_level(cls.nodes, servers.highest_level())
+        if level:
+            servers.raise_feature_level(cls.nodes, level)
         synchronize(cls.nodes)
         servers.wait_until_available(cls.nodes, "strong")
 

@@ -10,6 +10,7 @@ import servers
 from golden_additions import AccessChecks, StrongChecks
 from golden_cluster import NAMES, copy_golden, follow_watch, golden_servers
 from golden_documents import DocumentChecks
+from golden_history import History
 from golden_indexes import IndexChecks
 from golden_large_values import LargeValueChecks
 from golden_regions import DefaultRegions, Regions
@@ -19,7 +20,7 @@ from golden_tables import TableChecks
 from golden_transfer import Transfer
 from golden_types import TypeChecks
 from make_golden_additions import AUTOPILOT
-from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0
+from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0
 from servers import CURRENT
 from shard_load import has_grown
 from stored_values import bytes_of, content_of, escape, read_values, unexpired
@@ -191,10 +192,9 @@ class AtTheHighestLevel:
 
     @classmethod
     def setUpClass(cls):
-        if servers.highest_level() == cls.release.level:
-            raise unittest.SkipTest(f"the current build has no feature level above {cls.release.level}")
+        level = servers.highest_level_above(cls.release.level)
         super().setUpClass()
-        servers.raise_feature_level(cls.nodes, servers.highest_level())
+        servers.raise_feature_level(cls.nodes, level)
         for node in cls.nodes:
             node.stop()
         servers.start(cls.nodes, CURRENT)
@@ -402,6 +402,50 @@ class Transfer050(Transfer040):
 
 
 class Transfer050AtTheHighestLevel(Transfer050):
+    raises_level = True
+
+
+class Files060(Files050):
+    release = V0_6_0
+
+
+class Cluster060(Cluster050):
+    release = V0_6_0
+
+
+class Cluster060AtTheHighestLevel(AtTheHighestLevel, Cluster060):
+    pass
+
+
+class Grown060(Grown050):
+    release = V0_6_0
+
+
+class RebuiltCluster060(RebuiltCluster040):
+    release = V0_6_0
+
+
+class Regions060(Regions040):
+    release = V0_6_0
+
+
+class Regions060AtTheHighestLevel(Regions060):
+    raises_level = True
+
+
+class Transfer060(Transfer040):
+    release = V0_6_0
+
+
+class Transfer060AtTheHighestLevel(Transfer060):
+    raises_level = True
+
+
+class History060(History, unittest.TestCase):
+    release = V0_6_0
+
+
+class History060AtTheHighestLevel(History060):
     raises_level = True
 
 

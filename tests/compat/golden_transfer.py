@@ -82,7 +82,7 @@ class Transfer:
         nodes = source, receiver = golden_servers(self.release, self.addCleanup, "transfer")
         self.assertEqual(len(stored_keys(CURRENT, receiver, "data")), self.release.expected["transfer"]["received"])
         # Finding the level starts a cluster, which would take longer than the transfer.
-        level = servers.highest_level() if self.raises_level else None
+        level = servers.highest_level_above(self.release.level) if self.raises_level else None
         for node in nodes:
             node.launch(self.release.binary if node.name in self.old_nodes else CURRENT,
                         OURO_TRANSFER_MIB_PER_SECOND="1")

@@ -12,6 +12,7 @@ import sys
 import servers
 from declared_interface import command_facts, setting_facts, source_error_facts
 from golden_cluster import copy_golden
+from observed_history_interface import HistoryObserver
 from observed_interface import UNPROVOKED_ERRORS, Observer
 from observed_query_interface import QueryObserver
 from observed_regional_interface import RegionalObserver
@@ -19,6 +20,7 @@ from observed_secure_interface import SecureObserver
 from observed_table_interface import TableObserver
 from releases import GOLDEN, RELEASES, Release, release_of
 
+SCENARIOS = (Observer, SecureObserver, RegionalObserver, QueryObserver, TableObserver, HistoryObserver)
 RECORDING_RUNS = 4
 SETTLING_SECONDS = 10
 
@@ -40,8 +42,8 @@ def collect(binary, sources, is_complete, settling_seconds=0):
             return scenario(binary, nodes, is_complete, settling_seconds).observe()
 
     # The scenarios spend most of their time waiting.
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        observed = pool.map(observe, (Observer, SecureObserver, RegionalObserver, QueryObserver, TableObserver))
+    with concurrent.futures.ThreadPoolExecutor(len(SCENARIOS)) as pool:
+        observed = pool.map(observe, SCENARIOS)
     return {"declared": declared, **{stage: facts for stages in observed for stage, facts in stages.items()}}
 
 

@@ -6,7 +6,7 @@ import unittest
 
 import servers
 from golden_cluster import golden_servers
-from releases import V0_2_0, V0_4_0, V0_5_0
+from releases import V0_2_0, V0_4_0, V0_5_0, V0_6_0
 
 
 def strong_requests(lease):
@@ -75,7 +75,7 @@ class IdentityRow:
 
     def test_the_identity_row_keeps_its_format_until_the_level_is_raised(self) -> None:
         nodes = golden_servers(self.release, self.addCleanup)
-        for level in (self.release.level, self.release.level + 1):
+        for level in range(self.release.level, servers.highest_level() + 1)[:2]:
             servers.start(nodes, servers.CURRENT)
             servers.wait_until_connected(nodes)
             self.assertEqual({node.feature_level() for node in nodes}, {self.release.level})
@@ -131,6 +131,10 @@ class Level5(IdentityRow, unittest.TestCase):
         self.assertEqual(node.call("GET", "/v1/buckets/large")["quota"], 1 << 30)
         self.assertEqual(node.put("user/after", unchecked, bucket="members").status, 409)
         self.assertEqual(node.get("user/before", "members").body.decode(), unchecked)
+
+
+class Level6(IdentityRow, unittest.TestCase):
+    release = V0_6_0
 
 
 if __name__ == "__main__":

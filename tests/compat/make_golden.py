@@ -4,7 +4,7 @@
 usage: tests/compat/make_golden.py BINARY DIRECTORY
 
 BINARY is a release that releases.py lists. The cluster uses the features that this release has.
-From 0.3.0 on, the folders regions/ and transfer/ hold two more clusters.
+From 0.3.0 on, the folders regions/ and transfer/ hold two more clusters, and from 0.6.0 on, history/ a third.
 The cluster stores the path of its backups, so record in a temporary DIRECTORY and move it afterwards.
 
 A node may flush its log by itself. golden_test.py then fails for want of an unflushed log: record again.
@@ -20,9 +20,9 @@ import pathlib
 import shutil
 import sys
 import tempfile
-import time
 
 import golden_documents
+import golden_history
 import golden_indexes
 import golden_large_values
 import golden_regions
@@ -33,7 +33,7 @@ import golden_transfer
 import golden_types
 import make_golden_additions as additions
 import servers
-from golden_cluster import LONGEST_TTL, NAMES, WRITTEN_AT
+from golden_cluster import LONGEST_TTL, NAMES, WRITTEN_AT, clock_set_to
 from releases import Release, release_of
 from servers import Server, output_of
 from stored_values import bytes_of, escape, read_values
@@ -42,23 +42,6 @@ from stored_values import bytes_of, escape, read_values
 # and those that Linux gives to clients.
 FIRST_PORT = 61770
 CERTIFICATE_DAYS = 36_500
-
-# A node that is started under libfaketime hangs.
-CLOCK_SOURCE = """\
-#include <sys/syscall.h>
-#include <time.h>
-#include <unistd.h>
-int clock_gettime(clockid_t clock, struct timespec* now) {
-  const int result = syscall(SYS_clock_gettime, clock, now);
-  if (result == 0 && clock == CLOCK_REALTIME) now->tv_sec += SHIFT;
-  return result;
-}
-time_t time(time_t* copy) {
-  struct timespec now;
-  clock_gettime(CLOCK_REALTIME, &now);
-  return copy ? (*copy = now.tv_sec) : now.tv_sec;
-}
-"""
 
 BUCKETS = {
     "carts": {"placement": "/", "require_context": True, "siblings_max": 8, "value_max": 4096},
@@ -275,15 +258,6 @@ def write_level_5_keys(release: Release, nodes: list[Server], place: str) -> Non
         module.write(nodes[0], place)
 
 
-def clock_in_the_past(directory):
-    """Builds a library that shifts the wall clock, and returns the variable that loads it."""
-    source, library = directory / "clock.c", directory / "clock.so"
-    source.write_text(CLOCK_SOURCE)
-    output_of(servers.run("cc", "-shared", "-fPIC", f"-DSHIFT={WRITTEN_AT - int(time.time())}",
-                          source, "-o", library))
-    return {"LD_PRELOAD": str(library)}
-
-
 def write_cluster(release, binary, nodes, output, clock):
     """Runs the cluster, ends it, and returns what golden_test.py must find."""
     if release.has_security:
@@ -386,7 +360,7 @@ def record(write, binary, names, output):
     with tempfile.TemporaryDirectory(prefix="ouro-golden-") as root:
         nodes = servers.new_servers(root, names, "127.0.0.1", FIRST_PORT)
         try:
-            expected = write(binary, nodes, output, clock_in_the_past(nodes[0].root))
+            expected = write(binary, nodes, output, clock_set_to(WRITTEN_AT, nodes[0].root))
         finally:
             for node in nodes:
                 node.kill()
@@ -401,8 +375,10 @@ def record(write, binary, names, output):
 def main(binary, output):
     release = release_of(binary)
     expected = record(functools.partial(write_cluster, release), binary, NAMES, output)
-    if release.has_regions:
-        for folder, module in (("regions", golden_regions), ("transfer", golden_transfer)):
+    for folder, module, applies in (("regions", golden_regions, release.has_regions),
+                                    ("transfer", golden_transfer, release.has_regions),
+                                    ("history", golden_history, release.has_history)):
+        if applies:
             write = functools.partial(module.write_cluster, release)
             expected[folder] = record(write, binary, module.NAMES, output / folder)
     expected.update(write_configs(release, binary, output))

@@ -5,7 +5,7 @@ import pathlib
 import shutil
 
 import servers
-from releases import V0_2_0, V0_3_0, V0_4_0, V0_5_0
+from releases import V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0
 from servers import output_of
 from stored_values import bytes_of, escape, read_values
 
@@ -108,6 +108,7 @@ cors_origins = ["https://app.example"]
 no_fair_pacing = true
 scrub_period_hours = 24
 """,
+    ("tables", V0_6_0): "record_aws_settings = true\n",
 }
 
 # bucket, key: value, or None if the key is deleted

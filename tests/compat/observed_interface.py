@@ -18,7 +18,7 @@ UNPROVOKED_ERRORS = (
     "auth_unavailable", "batch_full", "busy", "dashboard_disabled", "exists", "internal", "key_busy",
     "no_leader", "no_space", "outcome_unknown", "overloaded", "request_timeout", "stale_epoch", "storage",
     "timeout", "too_many", "too_many_streams", "clock_unsteady", "expiry_unconfirmed", "starting", "index_building",
-    "quota_exceeded")
+    "quota_exceeded", "bad_signature")
 
 DOCUMENTS = (
     "/", "/livez", "/readyz", "/startupz", "/v1/anti-entropy?arcs=all", "/v1/arcs", "/v1/buckets",

@@ -77,7 +77,10 @@ class TableObserver(Observer):
         return self.run_stages(self.tables, self.strong_indexes)
 
     def tables(self) -> None:
-        for name, request in DYNAMODB_REQUESTS.items():
+        self.dynamodb_requests(DYNAMODB_REQUESTS)
+
+    def dynamodb_requests(self, requests: dict[str, dict]) -> None:
+        for name, request in requests.items():
             response = self.node.ask("POST", "/", json.dumps(request), headers_of(name.split()[0]))
             self.facts.update(field_facts(name, response.json()))
             if response.status != 200:

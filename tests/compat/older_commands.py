@@ -14,8 +14,8 @@ CONTENTS = (golden_tables, golden_strong_indexes, golden_large_values)
 LIMITED_USER = {"roles": ["monitor"], "byte_rate_limit": 1_000_000}
 
 
-class OlderCommands:
-    """A base of test cases."""
+class ExchangedBackups:
+    """A base of test cases for the command and the nodes of `release`."""
 
     def setUp(self) -> None:
         self.destination = servers.temporary_directory(self.addCleanup) / "backups"
@@ -38,6 +38,21 @@ class OlderCommands:
         for module in CONTENTS:
             module.assert_written(self, node, ["table"])
         self.assertLessEqual(LIMITED_USER.items(), node.call("GET", "/v1/auth/users/limited").items())
+
+    def test_backups_pass_between_the_release_and_the_current_build(self) -> None:
+        old, source = self.release.binary, self.filled_node(CURRENT)
+        for creator, restorer, server in ((old, old, old), (old, old, CURRENT), (old, CURRENT, old),
+                                          (CURRENT, old, old)):
+            with self.subTest(creator=creator, restorer=restorer, server=server):
+                output_of(self.backup(creator, "create", source))
+                target = self.empty_node(server)
+                output_of(self.backup(restorer, "restore", target, "--users"))
+                self.assert_filled(target)
+                target.stop()
+
+
+class OlderCommands(ExchangedBackups):
+    """Adds the checks of the command of 0.4.0, which knows no tables."""
 
     def assert_fails(self, process: subprocess.CompletedProcess, reason: bytes) -> None:
         self.assertEqual(process.returncode, 1, process)
@@ -63,17 +78,6 @@ class OlderCommands:
         output_of(self.backup(V0_4_0.binary, "create", node))
         output_of(self.backup(CURRENT, "restore", node, "--table", names[-1], "--as", "copy"))
         self.assertEqual(call(node, "ListTables")["TableNames"], ["copy", *names])
-
-    def test_backups_pass_between_0_5_0_and_the_current_build(self) -> None:
-        old, source = V0_5_0.binary, self.filled_node(CURRENT)
-        for creator, restorer, server in ((old, old, old), (old, old, CURRENT), (old, CURRENT, old),
-                                          (CURRENT, old, old)):
-            with self.subTest(creator=creator, restorer=restorer, server=server):
-                output_of(self.backup(creator, "create", source))
-                target = self.empty_node(server)
-                output_of(self.backup(restorer, "restore", target, "--users"))
-                self.assert_filled(target)
-                target.stop()
 
     def test_a_backup_by_0_4_0_of_nodes_of_0_5_0_deletes_no_table_and_restores_the_rest(self) -> None:
         node, reason = self.filled_node(V0_5_0.binary), b"no table definitions"

@@ -66,6 +66,11 @@ class Release:
     def has_value_files(self) -> bool:
         return self.level >= 5
 
+    @property
+    def has_history(self) -> bool:
+        """Also streams, triggers, continuous backups and conversions."""
+        return self.level >= 6
+
     @functools.cached_property
     def binary(self):
         """The path of its program, which is built on first use."""
@@ -93,7 +98,8 @@ V0_2_0 = Release("0.2.0", level=2)
 V0_3_0 = Release("0.3.0", level=3)
 V0_4_0 = Release("0.4.0", level=4)
 V0_5_0 = Release("0.5.0", level=5)
-RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0)
+V0_6_0 = Release("0.6.0", level=6)
+RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0)
 
 
 def release_of(binary: str) -> Release:

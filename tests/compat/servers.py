@@ -12,6 +12,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "integration"))
@@ -295,6 +296,13 @@ def highest_level():
     with contextlib.ExitStack() as stack:
         [node] = start_cluster(stack.callback, ["n1"], CURRENT)
         return node.call("GET", "/v1/cluster")["members"][0]["feature_level_max"]
+
+
+def highest_level_above(level: int) -> int:
+    """As highest_level(), but skips the test unless that exceeds `level`."""
+    if highest_level() == level:
+        raise unittest.SkipTest(f"the current build has no feature level above {level}")
+    return highest_level()
 
 
 def raise_feature_level(servers, level):

@@ -18,9 +18,10 @@ from golden_regions import DefaultRegions, Regions
 from golden_transfer import Transfer
 from golden_types import update
 from indexed_load import COUNTER, INDEX, RANKED, STRONG_DOCUMENT
+from mixed_history import MixedHistory
 from mixed_versions import MixedVersions
-from older_commands import OlderCommands
-from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0
+from older_commands import ExchangedBackups, OlderCommands
+from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0
 from rolling_cluster import FAILED, RollingCluster
 from servers import CURRENT
 from shard_load import has_grown
@@ -369,7 +370,7 @@ class Mixed050(MixedVersions, unittest.TestCase):
 
 
 class OlderCommands050(OlderCommands, unittest.TestCase):
-    pass
+    release = V0_5_0
 
 
 class StoredJwtKeys050(StoredJwtKeys040):
@@ -390,6 +391,42 @@ class Transfer050WithTheSourceUpgraded(Transfer040WithTheSourceUpgraded):
 
 class Transfer050WithTheReceiverUpgraded(Transfer040WithTheReceiverUpgraded):
     release = V0_5_0
+
+
+class Upgrade060(Upgrade050):
+    release = V0_6_0
+
+
+class Mixed060(MixedVersions, unittest.TestCase):
+    release = V0_6_0
+
+
+class MixedHistory060(MixedHistory, unittest.TestCase):
+    release = V0_6_0
+
+
+class OlderCommands060(ExchangedBackups, unittest.TestCase):
+    release = V0_6_0
+
+
+class StoredJwtKeys060(StoredJwtKeys040):
+    release = V0_6_0
+
+
+class Regions060WithTheFirstUpgraded(Regions040WithTheFirstUpgraded):
+    release = V0_6_0
+
+
+class Regions060WithTheSecondUpgraded(Regions040WithTheSecondUpgraded):
+    release = V0_6_0
+
+
+class Transfer060WithTheSourceUpgraded(Transfer040WithTheSourceUpgraded):
+    release = V0_6_0
+
+
+class Transfer060WithTheReceiverUpgraded(Transfer040WithTheReceiverUpgraded):
+    release = V0_6_0
 
 
 if __name__ == "__main__":

@@ -64,14 +64,15 @@ class Api(DynamoDBTest):
     def test_an_update_that_only_takes_away_creates_no_item(self):
         table, key = self.table(), {"id": "a"}
         values = {"ExpressionAttributeValues": {":s": {"x"}}}
-        for change in ({"UpdateExpression": "REMOVE a"}, {"UpdateExpression": "DELETE s :s REMOVE a", **values}):
+        for change in ({"UpdateExpression": "REMOVE a"}, {"UpdateExpression": "DELETE s :s REMOVE a", **values},
+                       {"UpdateExpression": "DELETE m.s :s REMOVE a.b, l[0]", **values}):
             self.assertNotIn("Attributes", table.update_item(Key=key, ReturnValues="ALL_NEW", **change))
             self.client.transact_write_items(
                 TransactItems=[{"Update": {"TableName": table.name, "Key": key, **change}}])
-        self.assert_error(INVALID, table.update_item, Key=key, UpdateExpression="REMOVE a.b")
         self.assertEqual(items(table.scan), [])
         table.update_item(Key=key, UpdateExpression="ADD s :s REMOVE a", **values)
         table.update_item(Key=key, UpdateExpression="REMOVE s")
+        self.assert_error(INVALID, table.update_item, Key=key, UpdateExpression="REMOVE a.b")
         table.update_item(Key={"id": "b"})
         self.assertCountEqual(items(table.scan), [key, {"id": "b"}])
 

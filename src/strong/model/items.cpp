@@ -32,8 +32,8 @@ Outcome<SharedBytes> update_item(const Operation& operation, dynamodb::Item old,
   dynamodb::Item selected;
   if (operation.returns == updated_old)
     selected = dynamodb::project(dynamodb::updated_paths(keyed->update), old);
-  const bool stays_absent = old.empty() && !keyed->update.creates;
   if (old.empty()) {
+    if (!keyed->update.creates) return SharedBytes();
     std::optional<dynamodb::Item> key = dynamodb::from_stored(keyed->key);
     if (!key) return malformed_expression();
     old = std::move(*key);
@@ -41,8 +41,6 @@ Outcome<SharedBytes> update_item(const Operation& operation, dynamodb::Item old,
   const dynamodb::Result<dynamodb::Item> updated = dynamodb::apply_update(
       keyed->update, std::move(old), operation.returns == updated_new ? &selected : nullptr);
   if (!updated) return Failure{FailureCode::invalid_item, updated.error().message};
-  // Only now, because a nested path is invalid for a missing item too.
-  if (stays_absent) return SharedBytes();
   SharedBytes stored(dynamodb::to_stored(*updated));
   if (operation.returns != nothing) result.size_after = item_size(*updated);
   if (operation.returns == all_new) result.value.bytes = stored;

@@ -139,6 +139,29 @@ TEST_CASE("stored keys that a unique index cannot check are listed until they ch
   CHECK(bucket.wrong_rows().empty());
 }
 
+TEST_CASE("a key that a unique index cannot check accepts writes that keep its indexed fields") {
+  IndexedBucket bucket(2);
+  const std::string a = bucket.key_in(0), b = bucket.key_in(1);
+  const std::string stored = with_u(R"({"x":"é","y":[1,2]},"v":1)");
+  const std::string respelled = R"({"n":1, "v":1, "u":{"y":[1, 2], "x":"\u00e9"}})";
+  REQUIRE(bucket.write(txn_of({put_op(a, behind_mark(stored)), put_op(b, stored)})) == "ok");
+  bucket.build({.fields = {"u", "v"}, .unique = true});
+  const auto patch = [&](const std::string& json) {
+    Operation operation = put_op(b, json);
+    operation.kind = Operation::Kind::patch;
+    return bucket.write(txn_of({operation}));
+  };
+  CHECK(bucket.write(txn_of({put_op(a, behind_mark(respelled)), put_op(b, respelled)})) == "ok");
+  CHECK(patch(R"({"n":2})") == "ok");
+  for (const char* change :
+       {R"({"v":2})", R"({"v":"1"})", R"({"u":{"y":[2,1]}})", R"({"u":{"x":null,"z":"é"}})"})
+    CHECK(patch(change) == "not_a_document");
+  CHECK(bucket.put(a, behind_mark(with_u(R"(1,"v":1)"))) == "not_a_document");
+  CHECK(bucket.put("copy", stored) == "not_a_document");
+  CHECK(bucket.progress().unchecked.size() == 2);
+  CHECK(bucket.wrong_rows().empty());
+}
+
 TEST_CASE("uniqueness is judged by the final state of a transaction") {
   IndexedBucket bucket(2);
   bucket.build(unique_u());

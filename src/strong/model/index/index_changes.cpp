@@ -32,6 +32,12 @@ void append_difference(const IndexedKey* before, KeyEntries& after, RowChanges& 
       changes.push_back({note_row(claim, before->etag), SharedBytes()});
 }
 
+bool has_index_row(const IndexedKey& key, const RowChange& row) {
+  return std::ranges::any_of(key.entries.rows, [&row](const RowChange& old) {
+    return old.key == row.key && old.value && row.value && old.value->view() == row.value->view();
+  });
+}
+
 std::size_t logged_size_from(const RowChanges& changes, std::size_t first) {
   std::size_t size = 0;
   for (std::size_t at = first; at < changes.size(); ++at) size += logged_size(changes[at]);
@@ -105,10 +111,12 @@ class IndexUpdate {
     if (keys_++ == 0 && rows_.truncated()) return too_many_index_rows();
     Outcome<KeyEntries> after = new_entries(indexes, write);
     if (!after) return after.error();
-    if (unchecked_ == Unchecked::reject && !after->markers.empty())
-      return Failure{FailureCode::not_a_document, std::move(after->unchecked)};
-    if (unchecked_ == Unchecked::mark) after->merge_markers();
     const IndexedKey* const before = find_indexed(rows_.reads[part], write.key);
+    const bool existed = before != nullptr && !rows_.ended.contains(before->lease);
+    for (const RowChange& marker : after->markers)
+      if (unchecked_ == Unchecked::reject && !(existed && has_index_row(*before, marker)))
+        return unchecked_failure(indexes, write, marker);
+    if (unchecked_ != Unchecked::accept) after->merge_markers();
     RowChanges& changes = parts_[part].rows;
     const std::size_t first = changes.size();
     append_difference(before, *after, changes);
@@ -117,7 +125,6 @@ class IndexUpdate {
     if (size_ > txn_index_size_max && (keys_ > 1 || write.row.etag != 0))
       return too_many_index_rows();
 
-    const bool existed = before != nullptr && !rows_.ended.contains(before->lease);
     for (const std::string& claim : after->claims)
       if (!existed || !std::ranges::binary_search(before->entries.claims, claim))
         gained_.push_back({claim, write.key, &indexes});
@@ -129,6 +136,16 @@ class IndexUpdate {
     if (!after->claims.empty() || (existed && !before->entries.claims.empty()))
       final_claims_.emplace_back(write.key, std::move(after->claims));
     return std::nullopt;
+  }
+
+  /// Names the index of `marker`.
+  Failure unchecked_failure(SharedIndexes indexes, const KeyWrite& write,
+                            const RowChange& marker) const {
+    std::erase_if(indexes, [&marker](const SharedIndex& index) {
+      return !marker.key.starts_with(row_key(RowKind::index, index->spec.id));
+    });
+    return {FailureCode::not_a_document,
+            entries_in(indexes, layout_, write.key, write.row.value.view()).unchecked};
   }
 
   Outcome<Additions> claim_values() {

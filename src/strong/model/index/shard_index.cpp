@@ -20,15 +20,16 @@ std::shared_ptr<const RowSchema> make_schema(const IndexSpec& spec) {
 
 /// `reason_of` returns the unchecked_reason() for a kv::TupleLayout.
 KeyEntries markers_in(const SharedIndexes& indexes, const KeyLayout& layout, std::string_view key,
-                      const auto& reason_of) {
+                      std::string_view value, const auto& reason_of) {
   KeyEntries entries;
   for (const SharedIndex& index : indexes) {
     if (!index->is_unique() || !index->covers(key)) continue;
     const JsonSchema& schema = *index->json();
     const std::string_view reason = reason_of(schema.rows().layout());
     if (reason.empty() || !schema.rows().partition_of(key)) continue;
-    entries.markers.push_back(index_row(index->spec.id, key, layout.token_of(key),
-                                        {schema.unchecked_prefix().append(key)}));
+    const IndexEntry marker{schema.unchecked_prefix().append(key),
+                            unchecked_digest(schema.rows().layout(), value)};
+    entries.markers.push_back(index_row(index->spec.id, key, layout.token_of(key), marker));
     entries.unchecked = "the unique index " + index->spec.name + " cannot check the value: ";
     entries.unchecked += reason;
   }
@@ -65,9 +66,9 @@ SharedIndex compile_index(IndexSpec spec) {
 
 KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std::string_view key,
                       const JsonTree& document) {
-  KeyEntries entries = markers_in(indexes, layout, key, [&document](const kv::TupleLayout& tuple) {
-    return unchecked_reason(tuple, document);
-  });
+  KeyEntries entries = markers_in(
+      indexes, layout, key, document.text(JsonTree::root),
+      [&document](const kv::TupleLayout& tuple) { return unchecked_reason(tuple, document); });
   const std::uint64_t token = layout.token_of(key);
   for (const SharedIndex& index : indexes) {
     if (!index->covers(key)) continue;
@@ -86,7 +87,7 @@ KeyEntries entries_in(const SharedIndexes& indexes, const KeyLayout& layout, std
                       std::string_view value) {
   JsonTree document;
   if (!JsonTree::begins_object(value))
-    return markers_in(indexes, layout, key,
+    return markers_in(indexes, layout, key, value,
                       [value](const kv::TupleLayout&) { return unchecked_reason(value); });
   if (!document.parse(value)) return {.unclaimable = unique_index_of(indexes, key) != nullptr};
   return entries_in(indexes, layout, key, document);

@@ -3,6 +3,7 @@
 
 #include "kv/model/index/tuples.hpp"
 
+#include <string>
 #include <string_view>
 
 namespace ouro::strong {
@@ -13,5 +14,8 @@ namespace ouro::strong {
 std::string_view unchecked_reason(std::string_view value);
 /// For a JSON object.
 std::string_view unchecked_reason(const kv::TupleLayout& layout, const JsonTree& document);
+
+/// The SHA-256 of the indexed fields, or of the whole value if it is not a JSON object in UTF-8.
+std::string unchecked_digest(const kv::TupleLayout& layout, std::string_view value);
 
 }  // namespace ouro::strong

@@ -456,7 +456,7 @@ paths:
       description: >-
         A batch is not atomic. Once the results total 16 MiB, the remaining gets are not executed and return status 503 with
         code batch_full. Request those keys again. Operations on the same key run in request order.
-        A field of an operation or a transaction beside ops is rejected with 400 bad_body.
+        A field of an operation or a transaction beside ops is rejected with 400 bad_body, unless it would change nothing.
       parameters:
         - { name: Idempotency-Key, in: header, schema: { type: string }, description: Makes every write of the batch safe to retry unless it has its own idempotency_key. }
         - { $ref: "#/components/parameters/retry" }

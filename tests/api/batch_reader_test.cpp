@@ -62,7 +62,8 @@ TEST_CASE("decoded texts outlive the members and operations after them") {
 
 TEST_CASE("a repeated field is a fault of its operation, and a second list one of the batch") {
   CHECK(read(R"({"op":"put","ttl":1,"ttl":2},{"op":"get","key":"k"})") == "repeated_field;k=;");
-  CHECK(read("", R"(,"ops":[])") == "bad_body");
+  CHECK(read("{}", R"(,"ops":[{}])") == "bad_body");
+  CHECK(read(R"({"op":"get","key":"k"})", R"(,"ops":[ ])") == "k=;");
 }
 
 TEST_CASE("an unknown list beside the operations adds none") {

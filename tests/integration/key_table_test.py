@@ -171,12 +171,33 @@ class KeyTable(ClusterTest):
 
     def test_an_option_beside_the_operations_of_a_batch_is_rejected(self):
         put = {"op": "put", "bucket": "strong", "key": "beside", "value": "v"}
-        for name in ("compare", "else", "fence", "idempotency_key", "ttl", "w", "bucket", "key_base64"):
+        for name in ("compare", "else", "fence", "idempotency_key", "ttl", "w", "key_base64"):
             self.assert_problem(self.ask("POST", "/v1/batch", compact({"ops": [put], name: [1]})), 400, "bad_body")
         self.assertEqual(self.send_alone("get", "strong", "beside").status, 404)
         answer = self.ask("POST", "/v1/batch", compact({"ops": [put], "atomic\n": True, "ttl": None}))
         self.assertEqual(answer.json()["results"][0]["status"], 201)
         self.assertEqual(answer.headers["ouro-warning"], 'unknown field "atomic%0A" was ignored')
+
+    def test_a_name_beside_the_operations_is_rejected_only_if_it_would_change_one(self):
+        def send(operations, name, value, **headers):
+            return self.ask("POST", "/v1/batch", compact({"ops": operations, name: value}), headers=headers)
+        get = {"op": "get", "bucket": "value", "key": "harmless"}
+        put = {**get, "op": "put", "value": "v"}
+        harmless = {"compare": [], "fence": {}, "lease": "", "keys_only": False, "bucket": "value", "ttl": 0, "w": 2,
+                    "pw": 0, "consistency": "quorum", "durability": "os", "sloppy": True, "timeout": 900}
+        for name, value in harmless.items():
+            answer = send([put, get], name, value)
+            self.assertEqual(answer.status, 200, name)
+            self.assertIn(name, answer.headers["ouro-warning"])
+        for name, value in {"ttl": 60, "w": 1, "durability": "disk", "sloppy": False, "idempotency_key": "i"}.items():
+            own = {**put, name: str(value).lower()}
+            self.assertEqual(send([get, own], name, value).status, 200, name)
+            self.assert_problem(send([own, put], name, value), 400, "bad_body")
+        self.assertEqual(send([put], "idempotency_key", "j", **{"Idempotency-Key": "j"}).status, 200)
+        self.assert_problem(send([{"op": "get", "key": "k"}], "bucket", "value"), 400, "bad_body")
+        self.assert_problem(send([], "then", [put]), 400, "bad_body")
+        self.assertEqual(self.ask("PUT", "/v1/buckets/expiring", '{"ttl":60}').status, 201)
+        self.assert_problem(send([{**put, "bucket": "expiring"}], "ttl", 0), 400, "bad_body")
 
     def test_an_ignored_option_gets_a_warning(self):
         def warning(op, **options):

@@ -281,6 +281,9 @@ Task<HttpResponse> run_batch(Call call) {
   if (!problem) problem = problem_with_keyed_writes(call.services, batch, all_keyed);
   if (problem) co_return problem_response(*problem, call.asked);
   admit_operations(call, batch);
+  if (!batch.misplaced.empty())
+    problem = problem_with_misplaced(batch, *call.services.metadata.view(), all_keyed);
+  if (problem) co_return refuse(call, batch, *problem);
   if (all_keyed)
     co_await share_idempotency_key(call.services, std::string(fields->idempotency_key), batch);
   call.asked.time = call.services.clock.wall();

@@ -191,23 +191,68 @@ bool is_operation_member(std::string_view name) {
          (!name.empty() && std::ranges::count(key_options, name, &KeyOption::member) > 0);
 }
 
-std::optional<Problem> check_batch_members(const JsonTree& tree, KeyBatch& batch) {
-  std::size_t lists = 0;
+/// Whether a member has the value that a serializer writes for an unset field.
+bool is_unset_member(std::string_view name, std::string_view json) {
+  if (json == "false") return name != "sloppy";
+  if (json == "0") return name != "ttl" && name != "pr" && name != "pw";
+  if (json.starts_with('[') || json.starts_with('{'))
+    return json.find_first_not_of(" \t\r\n", 1) == json.size() - 1;
+  return json == R"("")";
+}
+
+/// Whether an operation gets this value of the option if it names none.
+bool is_implied_option(std::string_view name, std::string_view text, const KeyRequest& request,
+                       const cluster::BucketProperties& bucket) {
+  const bool gets = request.verb == KeyVerb::get;
+  const std::size_t majority = cluster::majority_of(bucket.n);
+  const unsigned configured = gets ? bucket.r : bucket.w;
+  const std::size_t quorum = configured == 0 ? majority : configured;
+  if (name == "r" || name == "w") return bucket.regions.empty() && text == std::to_string(quorum);
+  if (name == "consistency") return text == "quorum" && quorum == majority;
+  if (name == "pr" || name == "pw") return text == std::to_string(gets ? bucket.pr : bucket.pw);
+  if (name == "durability") return durability_named(text) == bucket.durability;
+  if (name == "sloppy") return text == (bucket.sloppy ? "true" : "false");
+  if (name == "scope") return cluster::scope_named(text) == bucket.scope;
+  if (name == "content_type") return text == request.stored_content_type();
+  if (name == "ttl")  // a patch or an add without one keeps the key's expiry
+    return request.verb == KeyVerb::put && text == std::to_string(bucket.ttl_seconds);
+  return name == "timeout" || (name == "idempotency_key" && gets);  // they affect no data
+}
+
+/// Whether a member beside "ops" would change the operation, whose own members take precedence.
+bool changes_operation(std::string_view name, std::string_view text, const BatchItem& item,
+                       const cluster::View& view) {
+  const KeyRequest& request = item.request;
+  if (name == "op") return item.is_malformed;
+  if (name == "bucket") return request.name.bucket.empty();
+  if (name == "key") return request.name.key.empty();
+  if (name == "value") return request.stores_value() && request.value.empty();
+  const auto* const row = std::ranges::find(key_options, name, &KeyOption::member);
+  if (row == key_options.end() || row->form == KeyOption::Form::operation) return true;
+  // A forbidden operation must not reveal the properties of its bucket.
+  if (item.result.problem || (row->verbs & verb_bit(request.verb)) == 0) return false;
+  return !uses_option(request, *row) &&
+         !is_implied_option(name, text, request, view.bucket(request.name.bucket));
+}
+
+std::optional<Problem> read_batch_members(const JsonTree& tree, KeyBatch& batch) {
+  std::size_t lists = 0, filled_lists = 0;
   for (JsonTree::Node node = JsonTree::root + 1; node < tree.after(JsonTree::root);
        node = tree.after(node)) {
-    if (tree.text(node) == "null") continue;
+    const std::string_view json = tree.text(node);
+    if (json == "null") continue;
     const std::string name = tree.name(node);
-    if (name == "ops" && tree.is_array(node))
+    if (name == "ops" && tree.is_array(node)) {
       ++lists;
-    else if (is_operation_member(name))
-      return Problem(400, "bad_body",
-                     quoted_start(name) +
-                         " does not apply to a whole batch, so nothing was done: give options to "
-                         "each operation, and conditions to POST /v1/txn/BUCKET");
-    else if (!batch.warning)
-      batch.warning = "unknown field " + quoted_start(name) + " was ignored";
+      if (!is_unset_member(name, json)) ++filled_lists;
+      continue;
+    }
+    std::string buffer;
+    if (is_operation_member(name) && !is_unset_member(name, json))
+      batch.misplaced[name] = tree.is_string(node) ? json_characters(json, buffer) : json;
+    if (!batch.warning) batch.warning = "unknown field " + quoted_start(name) + " was ignored";
   }
-  if (lists == 1) return std::nullopt;
+  if (lists > 0 && filled_lists <= 1) return std::nullopt;
   return Problem(400, "bad_body",
                  R"(the body must be {"ops":[{"op":"get","bucket":...,"key":...}, ...]})");
 }
@@ -240,7 +285,23 @@ std::optional<Problem> read_batch(const SharedBytes& body, KeyBatch& batch) {
     return Problem(413, "batch_too_large",
                    "a batch may have at most " + std::to_string(kv::batch_operations_max) +
                        " operations: split it");
-  return problem ? problem : check_batch_members(tree, batch);
+  return problem ? problem : read_batch_members(tree, batch);
+}
+
+std::optional<Problem> problem_with_misplaced(const KeyBatch& batch, const cluster::View& view,
+                                              bool all_keyed) {
+  for (const auto& [name, text] : batch.misplaced) {
+    if (name == "idempotency_key" && all_keyed) continue;
+    bool changes = name == "then" || name == "else";  // also without operations
+    for (const BatchItem& item : batch.items)
+      changes = changes || changes_operation(name, text, item, view);
+    if (changes)
+      return Problem(400, "bad_body",
+                     quoted_start(name) +
+                         " does not apply to a whole batch, so nothing was done: give options to "
+                         "each operation, and conditions to POST /v1/txn/BUCKET");
+  }
+  return std::nullopt;
 }
 
 }  // namespace ouro::api

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <deque>
 #include <forward_list>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -32,12 +33,19 @@ struct KeyBatch {
   std::deque<BatchItem> items;
   std::forward_list<std::string> texts;  ///< The items' fields refer to these, or to the body.
   std::optional<std::string> warning;
+  /// The members of an operation or a transaction that stand beside "ops", with their texts.
+  std::map<std::string, std::string> misplaced;
 };
 
 /// Reads {"ops":[{"op","bucket","key","value", and the members of key_options}]} into an empty
 /// batch. Problems: bad_body, and batch_too_large (413) for too many operations, or too many values
 /// in one.
 std::optional<Problem> read_batch(const SharedBytes& body, KeyBatch& batch);
+
+/// Problem bad_body if obeying a misplaced member would change an admitted batch. `all_keyed`: it
+/// has an idempotency key for all of its writes.
+std::optional<Problem> problem_with_misplaced(const KeyBatch& batch, const cluster::View& view,
+                                              bool all_keyed);
 
 /// Appends one operation with these members, which exclude "op". It borrows the text of `tree`.
 void read_operation(const JsonTree& tree, std::span<const JsonTree::Node> members, KeyVerb verb,

@@ -41,12 +41,6 @@ bool has_expected_type(const KeyRequest& request) {
   return request.kind.is_strong && request.verb == KeyVerb::patch && expected == "document";
 }
 
-bool uses_option(const KeyRequest& request, const KeyOption& option) {
-  if (option.field != nullptr) return (request.fields.*option.field).data() != nullptr;
-  if (option.is_given != nullptr) return option.is_given(request);
-  return option.form == KeyOption::Form::operation || request.parameter(option.name) != nullptr;
-}
-
 std::optional<Problem> reject_or_warn(KeyRequest& request, const KeyOption& option,
                                       KeyOption::Support support) {
   using Support = KeyOption::Support;
@@ -98,6 +92,12 @@ constexpr auto restricting_rows = [] {
 }();
 
 }  // namespace
+
+bool uses_option(const KeyRequest& request, const KeyOption& option) {
+  if (option.field != nullptr) return (request.fields.*option.field).data() != nullptr;
+  if (option.is_given != nullptr) return option.is_given(request);
+  return option.form == KeyOption::Form::operation || request.parameter(option.name) != nullptr;
+}
 
 std::optional<Problem> check_options(KeyRequest& request) {
   if (!has_expected_type(request)) return wrong_type("the type in the header Ouro-Type", request);

@@ -133,6 +133,9 @@ constexpr std::string_view key_parameters(KeyVerb verb) {
   return key_parameter_lists.at(static_cast<std::size_t>(verb)).data();
 }
 
+/// Whether the request gives the option.
+bool uses_option(const KeyRequest& request, const KeyOption& option);
+
 /// Applies the table and the header Ouro-Type to a request whose `kind` is set. Adds its warnings.
 std::optional<Problem> check_options(KeyRequest& request);
 

@@ -22,7 +22,13 @@ Result<std::string> read_secret_file(const std::string& path, std::string_view w
 
 enum class FileAccess { owner, everyone };
 
-/// Creates or replaces `path` atomically and durably, with mode 0600 (owner) or 0644 (everyone).
+/// Gives an open file the owner, group, ACL and mode of the regular file `path`, if there is one,
+/// but no mode bits outside `mode_max`. Returns false, with errno set, if a user may lose access.
+bool copy_permissions(const std::string& path, int descriptor, unsigned mode_max);
+
+/// Creates `path` atomically and durably, with mode 0600 (owner) or 0644 (everyone), or replaces it
+/// and keeps its permissions. A secret (owner) never keeps access for all users, and stays
+/// unchanged if its other permissions cannot be kept.
 Status write_credential_file(const std::string& path, std::string_view bytes, FileAccess access);
 
 }  // namespace ouro::net

@@ -4,6 +4,7 @@
 #include "tests/support/catch.hpp"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <filesystem>
@@ -29,6 +30,21 @@ TEST_CASE("a secret is read through a link unless all users have access to it") 
     REQUIRE(::chmod(file.c_str(), mode) == 0);
     CHECK(read_secret_file(link, "key").has_value() == ((mode & 7U) == 0));
     CHECK(read_credential_file(link, "certificate").has_value());
+  }
+}
+
+TEST_CASE("a replaced secret keeps its owner, group and mode, except access for all users") {
+  const Scratch scratch;
+  const std::string file = scratch.path + "/key";
+  REQUIRE(write_credential_file(file, "old", FileAccess::owner).has_value());
+  const bool given_away = ::chown(file.c_str(), 10'001, 10'002) == 0;  // needs root
+  for (const mode_t mode : {0400, 0640, 0644}) {
+    REQUIRE(::chmod(file.c_str(), mode) == 0);
+    REQUIRE(write_credential_file(file, "new", FileAccess::owner).has_value());
+    struct stat status {};
+    REQUIRE(::stat(file.c_str(), &status) == 0);
+    CHECK((status.st_mode & 0777U) == (mode & 0770U));
+    if (given_away) CHECK((status.st_uid == 10'001 && status.st_gid == 10'002));
   }
 }
 

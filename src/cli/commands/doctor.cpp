@@ -12,6 +12,7 @@
 #include "cli/tar.hpp"
 #include "cli/terminal_text.hpp"
 #include "net/disk/posix_file_system.hpp"
+#include "net/os/secret_file.hpp"
 
 #include <fmt/format.h>
 #include <sys/resource.h>
@@ -262,8 +263,8 @@ int bundle(const DoctorArguments& arguments) {
               "pass --node to connect to another node");
     return unavailable;
   }
-  net::PosixFileSystem files;
-  const Status written = replace_file(files, arguments.file, archive);
+  const Status written =
+      net::write_credential_file(arguments.file, archive, net::FileAccess::owner);
   if (!written) return tell_failure(written.error(), false);
   say(fmt::format("wrote {} of {} documents to {}; the archive contains no values{}", answered,
                   targets.size(), arguments.file, arguments.with_keys ? "" : " and no keys"));

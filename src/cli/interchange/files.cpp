@@ -1,6 +1,7 @@
 #include "cli/interchange/files.hpp"
 
 #include "cli/report.hpp"
+#include "net/os/secret_file.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -61,12 +62,8 @@ Result<std::unique_ptr<OutputFile>> OutputFile::open(const std::string& path) {
   } else {
     if (exists ? ::access(path.c_str(), W_OK) != 0 : errno != ENOENT) return out->write_error();
     if (const Status opened = out->open_replacement(); !opened) return opened.error();
-    const int descriptor = ::fileno(out->file_);
-    // Only root may give a file away. If the group cannot be kept, its permissions are dropped.
-    const bool same_group =
-        exists && (::fchown(descriptor, old.st_uid, old.st_gid) == 0 ||
-                   ::fchown(descriptor, static_cast<uid_t>(-1), old.st_gid) == 0);
-    if (exists) ::fchmod(descriptor, old.st_mode & (same_group ? 0777 : 0707));
+    if (!net::copy_permissions(path, ::fileno(out->file_), 0777))
+      say("warning: the file cannot keep its owner or group");
   }
   return out;
 }

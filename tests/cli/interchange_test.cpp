@@ -315,10 +315,10 @@ TEST_CASE("no fraction is stored that a later row puts in doubt") {
 
 TEST_CASE("a spool repeats an input that exceeds its memory") {
   TextInput input(source_of("0123456789", 3));
-  const Result<ByteSource> spooled = spool_input(input, 4);
-  REQUIRE(spooled.has_value());
-  for (int pass = 0; pass < 2; ++pass)
-    CHECK(std::string(TextInput(*spooled).ahead(99)) == "0123456789");
+  const Lookahead spooled = spool_input(input, 4);
+  REQUIRE(spooled.status.has_value());
+  CHECK(std::string(TextInput(spooled.text).ahead(99)) == "0123456789");
+  CHECK(std::string(input.ahead(99)) == "0123456789");
 }
 
 TEST_CASE("a totals row causes a warning with generated keys too") {

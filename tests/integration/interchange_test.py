@@ -264,6 +264,12 @@ class Tools(cluster.ClusterTest):
             self.assertEqual(self.node.get("a", "strict").status, stored)
         self.assertEqual(reports, 2 * [(list("3567"), "1 key, 1 skipped as expired, 3 rejected")])
 
+    def test_a_large_table_with_a_fraction_needs_no_temporary_file(self):
+        table = "id,n,text\n" + "".join(f"{row},1.260,{'x' * 10_000}\n" for row in range(900))
+        done = self.ouro("import", "-", "--bucket", "unspooled", "--key-field", "id", "--column-type", "n=number",
+                         "--dry-run", stdin=table.encode(), TMPDIR=str(self.folder / "absent"))
+        self.assertRegex(done.stderr.decode(), "(?s)set TMPDIR.*900 keys")
+
     def test_the_last_record_of_a_key_wins(self):
         done = self.ouro("import", "-", "--bucket", "twice", stdin=b"key,value\na,1\nb,2\na,3\n")
         self.assertIn(b'1 record repeated a key, first "a" on line 4', done.stderr)

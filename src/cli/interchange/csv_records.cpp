@@ -100,15 +100,13 @@ class CsvRecordReader final : public RecordReader {
 
   /// Reads the numbers of all later rows, before the fraction assumed on `line` is stored.
   Status confirm_decimal_point(std::uint64_t line) {
-    const std::uint64_t next_line = input_.line();
-    const Result<ByteSource> rest = spool_input(input_);
-    if (!rest)
-      return line_error(line, "to look ahead for decimal commas, the import " +
-                                  rest.error().message +
-                                  "; set TMPDIR, or pass --decimal-separator");
-    input_ = TextInput(*rest, next_line);
+    const Lookahead rest = spool_input(input_);
+    if (!rest.status)
+      builder_.warn_once(
+          line, "a dot is read as a decimal point, although the search for decimal commas " +
+                    rest.status.error().message + "; set TMPDIR, or pass --decimal-separator");
     NumberReader numbers = numbers_;
-    for (TextInput below(*rest, next_line); below.peek();) {
+    for (TextInput below(rest.text, input_.line()); below.peek();) {
       // Other errors are reported when the import reaches them.
       const Result<CsvRow> row = read_csv_row(below, dialect_);
       for (std::size_t i = 0; row && i < std::min(row->cells.size(), columns_.size()); ++i) {

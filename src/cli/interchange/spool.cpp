@@ -8,6 +8,7 @@
 #include <cstring>
 #include <filesystem>
 #include <memory>
+#include <utility>
 
 namespace ouro::cli {
 namespace {
@@ -58,20 +59,31 @@ class Spool {
   int tail_ = -1;
 };
 
+ByteSource spool_followed_by(const std::shared_ptr<const Spool>& spool, TextInput input) {
+  return
+      [spool, rest = std::move(input), offset = std::size_t{0}]() mutable -> Result<std::string> {
+        Result<std::string> piece = spool->piece_at(offset);
+        if (piece) offset += piece->size();
+        if (!piece || !piece->empty()) return piece;
+        *piece = rest.ahead();
+        rest.skip(piece->size());
+        if (piece->empty() && rest.error()) return *rest.error();
+        return piece;
+      };
+}
+
 }  // namespace
 
-Result<ByteSource> spool_input(TextInput& input, std::size_t memory_max) {
+Lookahead spool_input(TextInput& input, std::size_t memory_max) {
+  const std::uint64_t line = input.line();
   const std::string_view head = input.ahead(memory_max).substr(0, memory_max);
   const auto spool = std::make_shared<Spool>(head);
   input.skip(head.size());
-  if (const Status appended = spool->append(input); !appended) return appended.error();
-  return ByteSource(
-      [spool, error = input.error(), offset = std::size_t{0}]() mutable -> Result<std::string> {
-        Result<std::string> piece = spool->piece_at(offset);
-        if (piece && piece->empty() && error) return *error;
-        if (piece) offset += piece->size();
-        return piece;
-      });
+  const Status status = spool->append(input);
+  const ByteSource failing = [status] { return Result<std::string>(status.error()); };
+  Lookahead lookahead{spool_followed_by(spool, status ? input : TextInput(failing)), status};
+  input = TextInput(spool_followed_by(spool, std::move(input)), line);
+  return lookahead;
 }
 
 }  // namespace ouro::cli

@@ -74,7 +74,7 @@ class Transfer(DynamoDBTest):
         self.assertIn("1.json.gz is missing", self.load(self.folder, code=1))
         self.assertEqual(items(self.target.scan), [])
         second.write_bytes(whole[:-4])
-        self.assertRegex(self.load(self.folder, code=1), r"1\.json\.gz: line 3: .*truncated")
+        self.assertRegex(self.load(self.folder, code=1), r"1\.json\.gz: .*truncated")
         second.write_bytes(gzip.compress(lines(numbered([2]))))
         self.assertIn("the manifest lists 2", self.load(self.folder, code=1))
 
@@ -86,6 +86,20 @@ class Transfer(DynamoDBTest):
                 self.assertRegex(self.load(self.folder, *flags, code=1), r"1\.json\.gz is corrupt.*md5Checksum")
         self.assertEqual(items(self.target.scan), [])
         self.assertIn("imported 1 item", self.load(second))
+
+    def test_a_corrupt_gzip_file_stores_nothing_and_a_pipe_warns(self):
+        intact, file = gzip.compress(lines(numbered(range(3))) + b"\n" * 200_000, compresslevel=0), self.folder / "a.gz"
+        file.write_bytes(intact.replace(b'"1"', b'"7"'))
+        targets = (["--table", self.target.name], ["--bucket", "unzipped", "--key-field", "Item.id.S"])
+        for target in targets:
+            self.assertRegex(self.ouro("import", file, *target, code=1), "corrupt.*nothing of it was imported")
+        self.assertEqual(items(self.target.scan), [])
+        self.assertEqual(self.cluster.nodes[0].get("7", "unzipped").status, 404)
+        for target in targets:
+            for damage in (b'"7"', b'?1"'):  # the second stops the import before the checksum
+                errors = self.ouro("import", "-", *target, stdin=intact.replace(b'"1"', damage), code=1)
+                self.assertIn("may be wrong", errors)
+            self.assertNotIn("may be wrong", self.ouro("import", "-", *target, stdin=intact))
 
     def test_errors_name_their_line_and_the_last_line_of_a_key_wins(self):
         text = lines([{"id": {"S": "a"}}, {"id": {"N": "1"}}, {"id": {"S": "a"}, "v": {"N": "2"}}]) + b"{oops\n"

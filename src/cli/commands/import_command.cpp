@@ -93,9 +93,9 @@ int run_import(const ImportArguments& arguments) {
   options->bucket_type = [&importer](const std::string& bucket) {
     return importer.type_of(bucket);
   };
-  Result<ByteSource> source = open_input_file(arguments.file);
+  Result<ImportFile> file = open_import_file(arguments.file);
   const Result<std::unique_ptr<RecordReader>> reader =
-      source ? open_records(*std::move(source), *options) : source.error();
+      file ? open_records(std::move(file->source), *options) : file.error();
   if (!reader) {
     say_error(escaped(reader.error().message), "");
     return failed;
@@ -107,7 +107,9 @@ int run_import(const ImportArguments& arguments) {
               "check it with ouro cluster status, and run the import again");
   say_lines(importer.summary());
   if (error) say_error(escaped(error->message) + " (the rest of the file was not read)", "");
-  return error && importer.exit_code() == done ? failed : importer.exit_code();
+  const int code = error && importer.exit_code() == done ? failed : importer.exit_code();
+  if (code != done && file->unverified && !arguments.dry_run) say(unverified_gzip_warning);
+  return code;
 }
 
 }  // namespace

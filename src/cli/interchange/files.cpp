@@ -12,6 +12,7 @@
 #include <chrono>
 #include <cstring>
 #include <filesystem>
+#include <utility>
 
 namespace ouro::cli {
 namespace {
@@ -48,6 +49,27 @@ Result<ByteSource> open_input_file(const std::string& path) {
     if (std::ferror(file.get()) != 0) return read_error();
     return piece;
   });
+}
+
+Result<ImportFile> open_import_file(const std::string& path) {
+  struct stat status {};
+  const bool is_stdin = path == "-";
+  const int found = is_stdin ? ::fstat(STDIN_FILENO, &status) : ::stat(path.c_str(), &status);
+  const off_t start = is_stdin ? ::ftello(stdin) : 0;
+  Result<ByteSource> source = open_input_file(path);
+  const Result<bool> gzip = source ? is_gzip(*source) : source.error();
+  if (!gzip) return gzip.error();
+  if (!*gzip || found != 0 || !S_ISREG(status.st_mode))
+    return ImportFile{*std::move(source), *gzip};
+  if (const Status intact = verify_gzip(*std::move(source)); !intact)
+    return Error{intact.error().code,
+                 fmt::format("{}: {}; nothing of it was imported",
+                             is_stdin ? "standard input" : path, intact.error().message)};
+  if (is_stdin && ::fseeko(stdin, start, SEEK_SET) != 0)
+    return Error{ErrorCode::io, "cannot read standard input again; name the file instead"};
+  source = open_input_file(path);
+  if (!source) return source.error();
+  return ImportFile{*std::move(source)};
 }
 
 Result<std::unique_ptr<OutputFile>> OutputFile::open(const std::string& path) {

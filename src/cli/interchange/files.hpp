@@ -13,6 +13,18 @@ namespace ouro::cli {
 /// Reads any kind of file to its end, including pipes and the files of /proc.
 Result<ByteSource> open_input_file(const std::string& path);
 
+struct ImportFile {
+  ByteSource source;
+  bool unverified = false;  ///< Gzip data from a pipe. Until its end, any record may be wrong.
+};
+/// The same, but a regular file with gzip data is verified first.
+Result<ImportFile> open_import_file(const std::string& path);
+
+/// For an import of an unverified file that fails. Corruption can also show as an invalid record.
+inline constexpr const char* unverified_gzip_warning =
+    "warning: gzip data from a pipe cannot be verified first. If it is corrupt, stored records may "
+    "be wrong: check it with gzip -t, and import an intact copy";
+
 /// A file that takes the place of `path` only when it is complete and on disk. If the object is
 /// destroyed or the process dies before commit(), `path` is unchanged.
 ///

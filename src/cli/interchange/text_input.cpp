@@ -14,6 +14,7 @@ using namespace std::string_view_literals;
 
 constexpr std::size_t decoded_piece_size = 65'536;
 constexpr std::size_t magic_size = 4;
+constexpr std::string_view gzip_magic = "\x1f\x8b";
 
 Error bad_stream(std::string message) { return {ErrorCode::invalid_argument, std::move(message)}; }
 
@@ -131,10 +132,24 @@ ByteSource source_of(std::string_view bytes, std::size_t piece_size) {
   };
 }
 
+Result<bool> is_gzip(ByteSource& source) {
+  const Result<std::string> magic = sniff(source);
+  if (!magic) return magic.error();
+  return magic->starts_with(gzip_magic);
+}
+
+Status verify_gzip(ByteSource source) {
+  for (Gunzip gunzip(std::move(source));;) {
+    const Result<std::string> piece = gunzip.next();
+    if (!piece) return piece.error();
+    if (piece->empty()) return {};
+  }
+}
+
 Result<ByteSource> decoded_source(ByteSource raw, const std::string& encoding) {
   ByteSource source = std::move(raw);
   Result<std::string> magic = sniff(source);
-  if (magic && magic->starts_with("\x1f\x8b")) {
+  if (magic && magic->starts_with(gzip_magic)) {
     source = [gunzip = std::make_shared<Gunzip>(std::move(source))] { return gunzip->next(); };
     magic = sniff(source);
   }

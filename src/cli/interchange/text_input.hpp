@@ -18,6 +18,11 @@ using ByteSource = std::function<Result<std::string>()>;
 /// Yields `bytes`, which must outlive the source, in pieces of at most `piece_size`.
 ByteSource source_of(std::string_view bytes, std::size_t piece_size = 65'536);
 
+/// Whether `source` begins like gzip data. It consumes nothing.
+Result<bool> is_gzip(ByteSource& source);
+/// Reads gzip data to its end, where its checksum is.
+Status verify_gzip(ByteSource source);
+
 /// Decompresses gzip, converts to UTF-8 and drops a byte order mark. With an empty `encoding`,
 /// UTF-16 and UTF-32 are recognized and all else passes unchanged. Fails for formats that are
 /// recognizably not text, such as a workbook.

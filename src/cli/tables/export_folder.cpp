@@ -78,10 +78,11 @@ Result<std::string> md5_of_file(const std::string& path) {
 
 }  // namespace
 
-Result<TextInput> open_export_text(const std::string& path) {
-  Result<ByteSource> raw = open_input_file(path);
-  if (!raw) return raw.error();
-  Result<ByteSource> text = decoded_source(*std::move(raw), "");
+Result<TextInput> open_export_text(const std::string& path, bool* unverified) {
+  Result<ImportFile> file = open_import_file(path);
+  if (!file) return file.error();
+  if (unverified != nullptr) *unverified = file->unverified;
+  Result<ByteSource> text = decoded_source(std::move(file->source), "");
   if (!text) return error_in_file(path, text.error());
   return TextInput(*std::move(text));
 }

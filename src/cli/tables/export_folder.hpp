@@ -8,8 +8,9 @@
 
 namespace ouro::cli {
 
-/// A file, plain or gzipped, or "-" for standard input.
-Result<TextInput> open_export_text(const std::string& path);
+/// A file, plain or gzipped, or "-" for standard input. `unverified` receives
+/// ImportFile::unverified.
+Result<TextInput> open_export_text(const std::string& path, bool* unverified = nullptr);
 
 /// The error with the file's name before its message.
 Error error_in_file(const std::string& path, const Error& error);

@@ -1,5 +1,6 @@
 // `ouro import --table`: puts the items of an export into an existing table.
 #include "cli/exit_code.hpp"
+#include "cli/interchange/files.hpp"
 #include "cli/interchange/record.hpp"
 #include "cli/plural.hpp"
 #include "cli/progress.hpp"
@@ -37,7 +38,7 @@ class TableImporter {
   /// False after reporting a failure that ends the import.
   bool import_file(const ExportDataFile& file) {
     path_ = file.path;
-    Result<TextInput> input = open_export_text(path_);
+    Result<TextInput> input = open_export_text(path_, &unverified_);
     if (!input) return fail(input.error());
     if (input->ahead(4).starts_with("$ion"))
       return fail_in_file(line_error(1, "this is Amazon Ion; export the table as DYNAMODB_JSON"));
@@ -62,6 +63,7 @@ class TableImporter {
   }
 
   int exit_code() const { return exit_code_; }
+  bool stored_unverified() const { return unverified_ && stored_ > 0 && !options_.dry_run; }
 
  private:
   struct Batch {
@@ -131,6 +133,7 @@ class TableImporter {
   const ItemValidator validator_;
   Progress progress_;
   std::string path_;
+  bool unverified_ = false;
   std::vector<Batch> round_;
   std::set<std::string> keys_;  // of round_
   std::uint64_t stored_ = 0;
@@ -170,6 +173,7 @@ int import_table(const Reach& reach, const TableImportOptions& options) {
     TableImporter importer(tables, options, ItemValidator(*table), total);
     bool complete = true;
     for (const ExportDataFile& file : *files) complete = complete && importer.import_file(file);
+    if (!complete && importer.stored_unverified()) say(unverified_gzip_warning);
     summary = importer.summary() + (complete ? "" : "; the rest of the export was not read");
     code = importer.exit_code();
   }

@@ -6,7 +6,8 @@ import { chromium, type Browser, type Page } from 'playwright-core';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type * as Library from '../src/index.js';
 import { Cluster } from './support/cluster.js';
-import { forward, refuse, respond, serve, SIZES } from './support/helpers.js';
+import { FakeNode, serveWithCors, type FakeNodeOptions } from './support/gateway.js';
+import { forward, serve, SIZES } from './support/helpers.js';
 import { createBuckets } from './support/setup.js';
 
 declare const library: typeof Library;
@@ -28,6 +29,7 @@ async function openPage(): Promise<{ page: Page; origin: string }> {
   app.get('/', (_, response) => response.send(PAGE));
   const origin = await serve(app.all('/v1/*rest', forward));
   const page = await browser.newPage();
+  onTestFinished(() => page.close());
   await page.goto(origin);
   return { page, origin };
 }
@@ -78,20 +80,67 @@ test('a page of an allowed origin discovers the nodes, and outlives one', async 
   expect(await client.evaluate(exercise, 2000)).toEqual(EXERCISED);
 });
 
-test('a page uses older nodes only at the given address, and sends them no new header', async () => {
+test('a page works behind the CORS rules of release 0.5.0', async () => {
   const { page } = await openPage();
-  const writes: string[] = [];
-  const olderNode = (name: string, members: string[]) =>
-    serve((request, response) => {
-      response.setHeader('Access-Control-Allow-Origin', '*').setHeader('Access-Control-Allow-Methods', 'PUT');
-      response.setHeader('Access-Control-Allow-Headers', 'Idempotency-Key, Ouro-Retry');
-      if (request.method === 'PUT' && writes.push(name) === 2) return refuse(503, 'overloaded')(request, response);
-      respond(200, { cluster: 'a', nodes: members.map((http) => ({ http })) })(request, response);
-    });
-  const seed = await olderNode('seed', [await olderNode('member', [])]);
-  await page.evaluate(async (node) => {
-    const bucket = new library.Client(node).bucket('b');
-    for (const key of 'ab') await bucket.put(key, '');
-  }, seed);
-  expect(writes).toEqual(['seed', 'seed', 'seed']);
+  const gateway = await serveWithCors(() => false, forward);
+  const client = await page.evaluateHandle((node) => new library.Client(node), gateway);
+  expect(await client.evaluate(exercise, 2000)).toEqual(EXERCISED);
+});
+
+/** Returns a function that makes a put from a page, and returns "done" or the error's code. */
+async function writerIn(page: Page, seed: FakeNode) {
+  const client = await page.evaluateHandle((node) => new library.Client(node, { attemptTimeoutMs: 30_000 }), seed.url);
+  const put = (client: Library.Client, options: Library.WriteOptions) =>
+    client
+      .bucket('b')
+      .put('k', '', options)
+      .then(
+        () => 'done',
+        (error) => error.code,
+      );
+  return (options: Library.WriteOptions = {}) => client.evaluate(put, options);
+}
+
+const WITHOUT_HEADER: [string, FakeNodeOptions][] = [
+  ['CORS rules forbid Ouro-Cluster', { allowsHeader: () => false }],
+  ['CORS rules allow Ouro-Cluster only for the ring', { allowsHeader: (path) => path === '/v1/ring' }],
+  ['the nodes are older than Ouro-Cluster', { allowsHeader: () => false, isOlder: true }],
+];
+
+test('a page names its cluster where CORS rules allow that, and then needs no lookups', async () => {
+  const { page } = await openPage();
+  await page.clock.setFixedTime(0);
+  const seed = await FakeNode.start({ allowsHeader: () => true });
+  const put = await writerIn(page, seed);
+  expect([await put(), await put()]).toEqual(['done', 'done']);
+  await page.clock.setFixedTime(10_000);
+  expect([await put(), seed.lookups]).toEqual(['done', 2]);
+  seed.cluster = 'other';
+  expect([await put({ ifMatch: '1' }), seed.writes]).toEqual(['cluster_changed', ['own', 'own', 'own']]);
+});
+
+test.each(WITHOUT_HEADER)('a page notices a rebuilt cluster within five seconds if %s', async (_, options) => {
+  const { page } = await openPage();
+  await page.clock.setFixedTime(0);
+  const seed = await FakeNode.start(options);
+  const put = await writerIn(page, seed);
+  expect([await put(), await put()]).toEqual(['done', 'done']);
+  const { lookups } = seed;
+  expect([await put(), seed.lookups]).toEqual(['done', lookups]);
+  seed.cluster = 'other';
+  await page.clock.setFixedTime(5000);
+  expect([await put({ ifMatch: '1' }), await put()]).toEqual(['cluster_changed', 'done']);
+  expect(seed.writes).toEqual(['own', 'own', 'own', 'other']);
+});
+
+test.each(WITHOUT_HEADER)('a page uses a member only while that is in its cluster if %s', async (_, options) => {
+  const member = await FakeNode.start(options);
+  const seed = await FakeNode.start(options, [member]);
+  const put = await writerIn((await openPage()).page, seed);
+  expect(await put()).toBe('done');
+  seed.isOverloaded = true;
+  expect(await put()).toBe('done');
+  seed.isOverloaded = false;
+  member.cluster = 'other';
+  expect([await put(), seed.writes, member.writes]).toEqual(['done', ['own', 'own'], ['own']]);
 });

@@ -1,12 +1,13 @@
 import { OuroError } from '../errors.js';
 import { waitFor } from '../util/signals.js';
-import { hasFounding, type ClusterIdentity } from './cluster-identity.js';
+import type { ClusterIdentity } from './cluster-identity.js';
 import { decoded, exchange, isFailure, type Outcome } from './exchange.js';
 import type { Connection, ConnectionPool, Logger } from './platform.js';
-import { encodeRequest, withHeaders, type Message, type Request } from './request.js';
-import { abortFailure, needsReconnect, type Failure } from './retry.js';
+import { withHeaders, type Message } from './request.js';
+import { abortFailure, type Failure } from './retry.js';
 import type { TokenSource } from './token.js';
 import { clusterOf, TOPOLOGY_PATH } from './topology.js';
+import { FetchVerifier, isBlocked, isReusable, lookupFailure, lookupFor } from './verification.js';
 
 /** An overloaded node times out too, and must not get a handshake for every request. */
 const DROP_INTERVAL_MS = 5000;
@@ -36,8 +37,10 @@ async function awaitToken(pending: Promise<string>, { request, attemptTimeoutMs 
 export class Endpoint {
   readonly #cluster: ClusterIdentity;
   readonly #isSeed: boolean;
-  /** The connections that lead to the cluster. Without sockets, the pool stands for all until a request fails. */
-  readonly #verified = new WeakSet<Connection | ConnectionPool>();
+  /** The connections that lead to the cluster. */
+  readonly #verified = new WeakSet<Connection>();
+  /** Present if the pool has no sockets. */
+  readonly #fetchVerifier: FetchVerifier | undefined;
   readonly #tokens: TokenSource;
   readonly #logger: Logger | undefined;
   #nextDrop = 0;
@@ -51,6 +54,7 @@ export class Endpoint {
   ) {
     this.#cluster = cluster;
     this.#isSeed = isSeed;
+    this.#fetchVerifier = pool.hasSockets ? undefined : new FetchVerifier(cluster, isSeed);
     this.#tokens = tokens;
     this.#logger = logger;
   }
@@ -89,47 +93,41 @@ export class Endpoint {
 
   /** An older node would serve a request that names another cluster, and can take over any address. */
   #needsVerification(connection: Connection): boolean {
-    const { id } = this.#cluster;
-    if (!this.pool.hasSockets) return !this.#isSeed && !this.#verified.has(this.pool);
-    return (!this.#isSeed || id !== '') && !this.#verified.has(connection);
+    return (!this.#isSeed || this.#cluster.id !== '') && !this.#verified.has(connection);
   }
 
-  async #sendVerified(message: Message, token: string, reconnect: boolean): Promise<Outcome> {
-    const { path, longPoll, options } = message.request;
+  #sendVerified(message: Message, token: string, reconnect: boolean): Promise<Outcome> {
+    if (!this.#fetchVerifier) return this.#sendOnSocket(message, token, reconnect);
+    return this.#fetchVerifier.send(message, (each, withHeader) =>
+      this.#exchange(this.pool.take(reconnect), each, token, withHeader),
+    );
+  }
+
+  async #sendOnSocket(message: Message, token: string, reconnect: boolean): Promise<Outcome> {
     let connection = this.pool.take(reconnect);
     let outcome: Outcome | undefined;
-    if (path !== TOPOLOGY_PATH && this.#needsVerification(connection)) {
-      const lookup: Request = { method: 'GET', path: TOPOLOGY_PATH, options, omitTimeout: true };
-      const seen = await this.#exchange(connection, encodeRequest(lookup, message.attemptTimeoutMs), token);
-      // A seed may be a proxy that blocks the lookup. A node that denies it denies the request too.
-      const blocked = this.#isSeed && isFailure(seen) && seen.code === 'bad_response';
-      const denied = this.#isSeed && (seen.status === 401 || seen.status === 403);
-      if (isFailure(seen) && !blocked && !denied) {
-        // A rejection may come from another cluster.
-        const retry = seen.status && seen.retry === 'never' ? 'elsewhere' : seen.retry;
-        outcome = { ...seen, retry, indeterminate: false };
-      } else if (!connection.isOpen) {
+    if (message.request.path !== TOPOLOGY_PATH && this.#needsVerification(connection)) {
+      const seen = await this.#exchange(connection, lookupFor(message), token);
+      outcome = lookupFailure(seen, this.#isSeed);
+      if (!outcome && !connection.isOpen) {
         connection.abort();
         // A seed may be a proxy that closes every connection after one response.
         if (!this.#isSeed) return this.#unusable('unreachable', 'the connection was closed after its verification');
         connection = this.pool.take(true);
       }
-      if (blocked) this.#verified.add(connection);
+      if (this.#isSeed && isBlocked(seen)) this.#verified.add(connection);
     }
     outcome ??= await this.#exchange(connection, message, token);
-    const reusable = outcome.status !== undefined && !(isFailure(outcome) && needsReconnect(outcome, longPoll));
-    if (!reusable) this.#verified.delete(this.pool);
-    this.pool.release(connection, reusable);
+    this.pool.release(connection, isReusable(outcome, message));
     return outcome;
   }
 
-  async #exchange(connection: Connection, message: Message, token: string): Promise<Outcome> {
+  async #exchange(connection: Connection, message: Message, token: string, withHeader = true): Promise<Outcome> {
     const { method, path } = message.request;
     const { id } = this.#cluster;
     const headers: Record<string, string> = {};
     if (token) headers.authorization = `Bearer ${token}`;
-    // The CORS rules in front of an older node may not allow the header.
-    if (this.pool.hasSockets || hasFounding(id)) headers['ouro-cluster'] = id || '*';
+    if (withHeader) headers['ouro-cluster'] = id || '*';
     let outcome = await exchange(connection, this.node, withHeaders(message, headers));
     if (outcome.status !== undefined) this.#silentSince = undefined;
     if (!isFailure(outcome)) {
@@ -148,10 +146,7 @@ export class Endpoint {
     if (!this.#cluster.observe(seen, this.#isSeed)) {
       return this.#unusable('wrong_cluster', 'the node is in another cluster', 421);
     }
-    if (!this.pool.hasSockets && !this.#isSeed && !hasFounding(seen)) {
-      return this.#unusable('unreachable', 'a node before release 0.6.0 is used only at a given address');
-    }
-    this.#verified.add(this.pool.hasSockets ? connection : this.pool);
+    this.#verified.add(connection);
     return ring;
   }
 

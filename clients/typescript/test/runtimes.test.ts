@@ -31,18 +31,21 @@ const WORKERD_CONFIG = `
       (name = "internet", network = (allow = ["local"]))],
     sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")]);`;
 
-/** Returns a directory with the bundle in main.mjs. */
-async function bundle(main: string, options: BuildOptions): Promise<string> {
+/** Returns a directory with the bundle in `file`. */
+async function bundle(main: string, options: BuildOptions, file = 'main.mjs'): Promise<string> {
   const directory = mkdtempSync(`${tmpdir()}/ouro-bundle-`);
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const stdin = { contents: APPLICATION + main, resolveDir: process.cwd() };
-  await build({ stdin, bundle: true, format: 'esm', outfile: `${directory}/main.mjs`, ...options });
+  await build({ stdin, bundle: true, format: 'esm', outfile: `${directory}/${file}`, ...options });
   return directory;
 }
 
-test('the package works in an ES module bundle for Node.js', async () => {
-  const directory = await bundle('console.log(await exercise());', { platform: 'node' });
-  expect(execFileSync(process.execPath, [`${directory}/main.mjs`]).toString()).toBe(`${EXERCISED}\n`);
+test.each([
+  ['esm', 'main.mjs'],
+  ['cjs', 'main.cjs'],
+] as const)('the package works in a minified %s bundle for Node.js', async (format, file) => {
+  const directory = await bundle('exercise().then(console.log);', { platform: 'node', format, minify: true }, file);
+  expect(execFileSync(process.execPath, [`${directory}/${file}`]).toString()).toBe(`${EXERCISED}\n`);
 });
 
 test('the requests of a worker in workerd share a client', async () => {

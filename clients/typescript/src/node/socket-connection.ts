@@ -1,29 +1,35 @@
-import { request, type IncomingHttpHeaders } from 'node:http';
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
-import { createGunzip } from 'node:zlib';
+import { createGunzip, type Gunzip } from 'node:zlib';
+import { BODY_BYTES_MAX } from '../transport/exchange.js';
 import type { Connection, OnData, ResponseHead, ResponseHeaders } from '../transport/platform.js';
 import type { Message } from '../transport/request.js';
+import { HttpClient } from './undici.js';
 
 const HEAD_BYTES_MAX = 256 << 10;
 /** What a node announces; many proxies close after 60 seconds. */
 const IDLE_SECONDS_MAX = 55;
 /** Some servers close at exactly the announced time. */
 const IDLE_MARGIN_MS = 500;
+const COMMON_HEADERS = { 'accept-encoding': 'gzip', 'user-agent': 'ouro-client' };
 
 class IncomingHeaders implements ResponseHeaders {
-  readonly #headers: IncomingHttpHeaders;
+  readonly #values = new Map<string, string>();
 
-  constructor(headers: IncomingHttpHeaders) {
-    this.#headers = headers;
+  /** Names and values alternate. Of a repeated header, the first counts. */
+  constructor(fields: readonly Buffer[]) {
+    for (let i = 0; i < fields.length; i += 2) {
+      const name = fields[i]!.toString('latin1').toLowerCase();
+      if (!this.#values.has(name)) this.#values.set(name, fields[i + 1]!.toString('latin1'));
+    }
   }
 
   get(name: string): string | null {
-    return this.#headers[name.toLowerCase()]?.toString() ?? null;
+    return this.#values.get(name.toLowerCase()) ?? null;
   }
 
-  keys(): string[] {
-    return Object.keys(this.#headers);
+  keys(): Iterable<string> {
+    return this.#values.keys();
   }
 }
 
@@ -33,11 +39,34 @@ function idleLimitMs(headers: ResponseHeaders): number {
   return 1000 * Math.min(Number(announced ?? Infinity), IDLE_SECONDS_MAX) - IDLE_MARGIN_MS;
 }
 
-/** One socket, for one request at a time. It uses no Agent, which would replace a closed socket unnoticed. */
+const closedError = () => new Error('the connection was closed');
+
+/** Speaks HTTP on this socket only. Another one would not be verified. */
+function httpClientOn(socket: Socket, connected: Promise<void>, origin: string): HttpClient {
+  return new HttpClient(origin, {
+    connect: (_, done) =>
+      void connected.then(() => (socket.destroyed ? done(closedError(), null) : done(null, socket))),
+    maxHeaderSize: HEAD_BYTES_MAX,
+    maxResponseSize: BODY_BYTES_MAX,
+    // The attempt's timer and idleLimitMs() set the limits.
+    headersTimeout: 0,
+    bodyTimeout: 0,
+    keepAliveTimeout: 1000 * IDLE_SECONDS_MAX,
+    keepAliveTimeoutThreshold: 0,
+  });
+}
+
+/**
+ * One socket, for one request at a time. It avoids node:http, whose requests mocking libraries and proxy agents move
+ * to sockets of their own.
+ */
 export class SocketConnection implements Connection {
   mayHaveSent = false;
-  readonly #host: string;
   readonly #socket: Socket;
+  readonly #http: HttpClient;
+  /** Rejects the request until its response has been received. */
+  #fail: ((error: Error) => void) | undefined;
+  #gunzip: Gunzip | undefined;
   /** Wall time, because the monotonic clock stops while the machine is suspended. */
   #idleSince = 0;
   #idleLimitMs = 0;
@@ -51,14 +80,24 @@ export class SocketConnection implements Connection {
     const usesTls = url.protocol === 'https:';
     const host = url.hostname.replace(/^\[|\]$/g, '');
     const port = Number(url.port) || (usesTls ? 443 : 80);
-    const onConnected = () => (this.mayHaveSent = true);
-    this.#host = url.host;
     this.#socket = usesTls
-      ? connectTls({ host, port, servername: isIP(host) ? undefined : host, secureContext }, onConnected)
-      : connect({ host, port }, onConnected);
-    // The attempt's timer keeps the process alive. A request gets the error too; without one, it only ends the socket.
+      ? connectTls({ host, port, servername: isIP(host) ? undefined : host, secureContext })
+      : connect({ host, port });
+    const connected = new Promise<void>((resolve) => {
+      this.#socket.once(usesTls ? 'secureConnect' : 'connect', () => {
+        this.mayHaveSent = true;
+        resolve();
+      });
+    });
+    this.#http = httpClientOn(this.#socket, connected, url.origin);
+    // The attempt's timer keeps the process alive.
     this.#socket.setNoDelay().unref();
-    this.#socket.on('error', () => this.abort());
+    // undici sees no failure before it has the socket, and replaces a TLS alert by the end of the stream.
+    this.#socket.on('close', () => this.#fail?.(closedError()));
+    this.#socket.on('error', (error) => {
+      this.#fail?.(error);
+      this.#socket.destroy();
+    });
   }
 
   get isOpen(): boolean {
@@ -68,34 +107,40 @@ export class SocketConnection implements Connection {
   send({ request: { method }, target, headers, body }: Message, onData: OnData): Promise<ResponseHead> {
     this.#idleLimitMs = 0;
     return new Promise((resolve, reject) => {
-      const outgoing = request({
-        method,
-        path: target,
-        headers,
-        setHost: false,
-        maxHeaderSize: HEAD_BYTES_MAX,
-        createConnection: () => this.#socket,
+      let head: ResponseHead;
+      const finish = () => {
+        this.#idleSince = Date.now();
+        // A rejection can arrive while the body is still being sent.
+        if (this.#socket.writableLength === 0) this.#idleLimitMs = idleLimitMs(head.headers);
+        resolve(head);
+      };
+      this.#fail = reject;
+      const request = { method, path: target, headers: Object.assign({}, headers, COMMON_HEADERS), body };
+      this.#http.dispatch(request, {
+        onConnect: () => {}, // undici requires it
+        onError: reject,
+        onHeaders: (status, fields) => {
+          head = { status, headers: new IncomingHeaders(fields) };
+          this.#gunzip = head.headers.get('content-encoding') === 'gzip' ? createGunzip() : undefined;
+          this.#gunzip?.on('error', reject).on('data', onData).on('end', finish);
+          return true;
+        },
+        onData: (chunk) => {
+          if (this.#gunzip) this.#gunzip.write(chunk);
+          else onData(chunk);
+          return true; // while paused, undici takes a closed socket for a truncated response
+        },
+        onComplete: () => {
+          this.#fail = undefined;
+          if (this.#gunzip) this.#gunzip.end();
+          else finish();
+        },
       });
-      outgoing.maxHeadersCount = 0; // no limit besides the size
-      outgoing.setHeader('host', this.#host).setHeader('connection', 'keep-alive');
-      outgoing.setHeader('accept-encoding', 'gzip').setHeader('user-agent', 'ouro-client');
-      outgoing.on('error', reject).on('response', (incoming) => {
-        const head = { status: incoming.statusCode!, headers: new IncomingHeaders(incoming.headers) };
-        const isCompressed = incoming.headers['content-encoding'] === 'gzip';
-        const content = isCompressed ? incoming.on('error', reject).pipe(createGunzip()) : incoming;
-        content.on('error', reject).on('data', onData);
-        content.on('end', () => {
-          this.#idleSince = Date.now();
-          // A rejection can arrive while the body is still being sent.
-          if (outgoing.writableFinished) this.#idleLimitMs = idleLimitMs(head.headers);
-          resolve(head);
-        });
-      });
-      outgoing.end(body);
     });
   }
 
   abort(): void {
     this.#socket.destroy();
+    this.#gunzip?.destroy();
   }
 }

@@ -8,8 +8,8 @@ import { decodeJson, type HttpResponse } from './reply.js';
 import type { Message } from './request.js';
 import { abortFailure, classify, type Failure } from './retry.js';
 
-/** After decompression. */
-const BODY_BYTES_MAX = 512 << 20;
+/** Also after decompression. */
+export const BODY_BYTES_MAX = 512 << 20;
 /** The codes with which Node.js reports that one side rejected the other's certificate. */
 const CERTIFICATE_ERROR = /CERT|^UNABLE_TO_VERIFY|^INVALID_(CA|PURPOSE)$|ALERT_(UNKNOWN_CA|DECRYPT_ERROR)/;
 

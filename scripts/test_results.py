@@ -1,21 +1,25 @@
 #!/usr/bin/env python3
-"""Prints "passed failed" of a Meson test log (testlog.json, one JSON object per line)."""
+"""Prints "passed failed" of a Meson test log (testlog.json, one JSON object per line).
+
+Appends the checks that tests skipped to the file that the second argument names.
+"""
 import json
 import pathlib
 import sys
+from typing import TextIO
 
 # Meson's words for a test's end. A skipped test neither passed nor failed, and is named.
 PASSED = {"OK", "EXPECTEDFAIL"}
 SKIPPED = {"SKIP"}
 
 
-def main(path: pathlib.Path) -> int:
+def main(path: pathlib.Path, skipped_checks: TextIO) -> int:
     passed = failed = 0
     for line in path.read_text().splitlines():
         test = json.loads(line)
         for printed in sorted(set((test.get("stdout") or "").splitlines())):
             if printed.startswith("skipped check: "):  # see tests/support/seeds.hpp
-                print(f"{test['name']}: {printed}", file=sys.stderr)
+                print(f"{test['name']}: {printed}", file=skipped_checks)
         if test["result"] in SKIPPED:
             print(f"skipped: {test['name']}", file=sys.stderr)
         elif test["result"] in PASSED:
@@ -30,4 +34,5 @@ def main(path: pathlib.Path) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(pathlib.Path(sys.argv[1])))
+    with open(sys.argv[2], "a") as log:
+        sys.exit(main(pathlib.Path(sys.argv[1]), log))

@@ -52,8 +52,8 @@ def code_blocks(page, heading):
 
 
 def build_packages():
-    """The directory with the .deb and the tarball of the binary under test."""
-    output = WORK / "packages"
+    """The directory with the .deb and the tarball of the binary under test. scripts/test builds them only once."""
+    output = pathlib.Path(os.environ.get("OURO_DEPLOY_PACKAGES", WORK / "packages")).resolve()
     if not output.exists():
         run(CHECKOUT / "scripts/package", "--binary", BINARY, "--output", output)
     return output

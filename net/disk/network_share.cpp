@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <cstdio>
 #include <utility>
 
 namespace ouro::net {
@@ -36,6 +37,20 @@ Status write_file_without_chmod(const std::string& path, std::string_view bytes)
   PosixWritableFile file(path, std::move(*opened));
   const Status written = file.append(bytes);
   return written ? file.sync() : written;
+}
+
+// NFS has only hard links, SMB often only the flag, and many FUSE file systems have neither. They
+// report that with various numbers, so only the errors that both calls have in common count.
+Status rename_without_replacing(const std::string& from, const std::string& to) {
+  const auto is_final = [] { return errno == EEXIST || errno == ENOENT || errno == ENOSPC; };
+  if (::renameat2(AT_FDCWD, from.c_str(), AT_FDCWD, to.c_str(), RENAME_NOREPLACE) == 0) return {};
+  if (is_final()) return system_error(errno, "rename", to);
+  if (::link(from.c_str(), to.c_str()) == 0) {
+    ::unlink(from.c_str());  // if this fails, the second name takes no space
+    return {};
+  }
+  if (is_final()) return system_error(errno, "link", to);
+  return Error{ErrorCode::unsupported, system_error(errno, "link", to).message};
 }
 
 }  // namespace ouro::net

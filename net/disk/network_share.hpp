@@ -18,4 +18,7 @@ Status create_directories_without_chmod(const std::string& path);
 /// Creates a file with mode 0600, or truncates it, and then writes and syncs its content.
 Status write_file_without_chmod(const std::string& path, std::string_view bytes);
 
+/// Atomic. Errors: exists if `to` does; unsupported if the file system cannot rename like this.
+Status rename_without_replacing(const std::string& from, const std::string& to);
+
 }  // namespace ouro::net

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "backup/conversion_state.hpp"
+#include "backup/emptied_destination.hpp"
 #include "backup/format/manifest.hpp"
 #include "runtime/backup_changes.hpp"
 #include "runtime/backup_records.hpp"
@@ -55,6 +56,7 @@ struct ClusterInfo {
   std::string default_regions{};
   unsigned default_n = 0;
   std::vector<std::string> history_buckets{};  ///< Those that set `history`, in order.
+  RecordedBackups backups{};
 
   /// False if the two are known to describe different clusters.
   bool may_be(const ClusterInfo& other) const {

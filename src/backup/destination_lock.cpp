@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <optional>
 #include <utility>
@@ -43,6 +44,12 @@ Error lock_lapsed() {
           "run the command again"};
 }
 
+Error lock_missing() {
+  return {ErrorCode::closed,
+          "this run's lock is missing, so the destination was replaced, mounted or unmounted, or "
+          "the lock was deleted"};
+}
+
 }  // namespace
 
 LockRivals find_rivals(const std::vector<StoredObject>& locks, const StoredObject& own) {
@@ -73,6 +80,15 @@ Result<std::vector<StoredObject>> list_all(ObjectStore& store, Environment& envi
   return objects;
 }
 
+Status DestinationLock::read_object() {
+  const Result<std::string> object = store_.get(name_);
+  if (object) return {};
+  if (object.error().code != ErrorCode::not_found) return object.error();
+  if (Status young = check_age(); !young) return young;
+  missing_ = true;
+  return lock_missing();
+}
+
 Status DestinationLock::write_object() {
   Status written = store_.put(name_, lock_content);
   // Prune must run on a full volume, where an empty file often still fits.
@@ -82,9 +98,9 @@ Status DestinationLock::write_object() {
   return written;
 }
 
-Result<std::vector<StoredObject>> DestinationLock::try_acquire(std::string_view prefix) {
+Result<std::vector<StoredObject>> DestinationLock::try_acquire() {
   const std::lock_guard guard(writing_);
-  name_ = fmt::format("{}{}-{:016x}", prefix, ttl_.count(), environment_.next());
+  if (name_.empty()) name_ = fmt::format("{}{:06x}", stem_, ++attempts_ & 0xff'ffffU);
   const Status written = with_retries(environment_, [this] {
     renewed_ = environment_.elapsed();
     return write_object();
@@ -98,14 +114,25 @@ Result<std::vector<StoredObject>> DestinationLock::try_acquire(std::string_view 
     } else {
       acquired_at_ = own->modified;
       LockRivals rivals = find_rivals(*locks, *own);
+      // This run's earlier locks remain if it may not delete, or if the share was not mounted.
+      const auto is_own = [this](const StoredObject& lock) { return lock.name.starts_with(stem_); };
+      std::ranges::copy_if(rivals.live, std::back_inserter(rivals.expired), is_own);
+      std::erase_if(rivals.live, is_own);
       // If this fails, the next run tries again.
       for (const StoredObject& lock : rivals.expired)
         if (!store_.remove(lock.name)) break;
       locks = std::move(rivals.live);
     }
   }
-  held_ = locks && locks->empty();
-  if (!held_) static_cast<void>(store_.remove(name_));  // it expires otherwise
+  if (locks && locks->empty()) {
+    lapsed_ = false;
+    missing_ = false;
+    held_ = true;
+    return locks;
+  }
+  // It expires if this fails. A run that may not delete leaves one object, however long it waits.
+  const Status removed = store_.remove(name_);
+  if (removed || removed.error().code != ErrorCode::denied) name_.clear();
   return locks;
 }
 
@@ -120,9 +147,14 @@ Status DestinationLock::acquire_as_follower(std::uint64_t founding) {
 Status DestinationLock::acquire_named(std::string_view prefix) {
   constexpr std::size_t rivals_max = 100;
   std::map<std::string, WallTime> seen;
-  lapsed_ = false;
+  std::unique_lock guard(writing_);
+  if (!stem_.starts_with(prefix))
+    stem_ = fmt::format("{}{}-{:010x}", prefix, ttl_.count(), environment_.next() >> 24U);
+  name_.clear();  // the old name may still exist on a share that returns later
+  held_ = false;
+  guard.unlock();
   while (!environment_.interrupted()) {
-    const Result<std::vector<StoredObject>> rivals = try_acquire(prefix);
+    const Result<std::vector<StoredObject>> rivals = try_acquire();
     if (!rivals) return rivals.error();
     if (rivals->empty()) return {};
     if (seen.empty())
@@ -147,6 +179,7 @@ void DestinationLock::release() {
 }
 
 Status DestinationLock::check_age() {
+  if (missing_) return lock_missing();
   if (environment_.elapsed() - renewed_.load() > Duration(ttl_) * 3 / 4) lapsed_ = true;
   return lapsed_ ? lock_lapsed() : Status();
 }
@@ -159,7 +192,10 @@ Status DestinationLock::keep() {
   const std::unique_lock guard(writing_, std::try_to_lock);
   if (!guard.owns_lock() || !held_) return {};  // another thread renews or releases it
   if (began < retry_at_) return {};
-  const bool written = write_object().has_value();
+  // Writing a missing lock would hide that the destination was replaced.
+  const Status read = read_object();
+  if (!read && read.error().code == ErrorCode::closed) return read.error();
+  const bool written = (read || !is_transient(read.error())) && write_object().has_value();
   if (!written) retry_at_ = began + Duration(ttl_) / (4 * renewals_per_ttl);
   // A write that ends too late may have followed the lock's removal by a rival.
   Status young = check_age();
@@ -168,15 +204,22 @@ Status DestinationLock::keep() {
 }
 
 Status DestinationLock::confirm() {
+  return with_retries(environment_, [this] { return try_confirm(); });
+}
+
+Status DestinationLock::try_confirm() {
   if (!held_) return {};
   if (Status young = check_age(); !young) return young;
+  // On some shares, a file is missing for a moment while a renewal replaces it.
   std::unique_lock guard(writing_);
-  const std::string name = name_;
+  const Status read = read_object();
   guard.unlock();
-  const Result<std::string> object = with_retries(environment_, [&] { return store_.get(name); });
-  if (!object && object.error().code != ErrorCode::not_found) return object.error();
-  if (!object) lapsed_ = true;
-  return keep();
+  return read ? keep() : read;
+}
+
+Status DestinationLock::try_overwrite() {
+  const std::lock_guard guard(writing_);
+  return store_.put_if_absent(name_, lock_content);
 }
 
 }  // namespace ouro::backup

@@ -43,11 +43,17 @@ class DestinationLock {
   Status acquire_as_follower(std::uint64_t founding);
   void release();
 
-  /// Renews the lock if that is due, and fails with closed once it has lapsed. Succeeds if no lock
-  /// was acquired.
+  /// Reads and renews the lock if that is due. Fails with closed once it has lapsed or is missing.
+  /// Succeeds if no lock was acquired.
   Status keep();
-  /// The same, and checks that no other run has removed the lock as expired.
+  /// The same, but it always reads the lock.
   Status confirm();
+  /// One attempt of confirm().
+  Status try_confirm();
+  /// Whether the last lock that was held was found missing, as when a share is unmounted.
+  bool is_missing() const { return missing_; }
+  /// Returns the result of put_if_absent() on the held lock's object, which is safe to replace.
+  Status try_overwrite();
 
   /// The destination's time when the lock was last acquired; 0 if it never was.
   WallTime acquired_at() const { return acquired_at_; }
@@ -56,20 +62,24 @@ class DestinationLock {
  private:
   Status acquire_named(std::string_view prefix);
   /// Returns the live rivals, and holds the lock if there are none.
-  Result<std::vector<StoredObject>> try_acquire(std::string_view prefix);
+  Result<std::vector<StoredObject>> try_acquire();
   Status check_age();
-  /// The caller holds writing_.
+  /// The caller of these two holds writing_.
+  Status read_object();
   Status write_object();
 
   ObjectStore& store_;
   Environment& environment_;
   const std::chrono::seconds ttl_;
-  std::mutex writing_;  // of the lock's object; also guards the next two
-  std::string name_;
+  std::mutex writing_;  // of the lock's object; also guards the next four
+  std::string stem_;    // with which the names of all locks of this run begin
+  std::uint32_t attempts_ = 0;
+  std::string name_;     // empty: the next attempt takes a new one
   Duration retry_at_{};  // after a failed renewal
   std::atomic<WallTime> acquired_at_ = 0;
   std::atomic<bool> held_ = false;
   std::atomic<bool> lapsed_ = false;
+  std::atomic<bool> missing_ = false;
   std::atomic<Duration> renewed_{};  // when the last successful write began
 };
 

@@ -123,6 +123,12 @@ class HttpCluster final : public Cluster {
       if (const auto last = json.find("last_restore"); last != json.end())
         info.last_restore = LastRestore{std::stoull(last->value("id", "0"), nullptr, 16),
                                         last->at("epoch"), last->at("time_us")};
+      if (const auto last = json.find("last_backup"); last != json.end())
+        info.backups = RecordedBackups{last->at("id"), last->at("destination")};
+      if (const auto follower = json.find("follower"); follower != json.end())
+        for (const nlohmann::json& bucket : follower->at("buckets"))
+          if (bucket.contains("earliest"))
+            info.backups.follower_destination = follower->at("destination");
       return info;
     });
   }

@@ -15,6 +15,7 @@ backup = declare_dependency(
     'operations/convert.cpp', 'operations/convert_checks.cpp', 'operations/bucket_scan.cpp',
     'format/log_object.cpp', 'log/intervals.cpp', 'log/log_catalog.cpp', 'log/follower.cpp', 'log/follow.cpp',
     'log/definition_replay.cpp', 'log/point_in_time.cpp', 'operations/restore_missing.cpp', 'log/key_rotation.cpp',
+    'emptied_destination.cpp',
     override_options: light_optimization + no_unity.get('backup', large_units),
     dependencies: [client, json, fmt, libcrypto, zstd, expat]),
   dependencies: client)

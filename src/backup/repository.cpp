@@ -26,6 +26,10 @@ Result<Envelope> envelope_of(const Result<std::string>& object, ObjectKind kind)
   return object ? check_object(*object, kind) : Result<Envelope>(object.error());
 }
 
+Error object_too_large(const std::string& name) {
+  return {ErrorCode::unsupported, name + " would be larger than 256 MiB"};
+}
+
 }  // namespace
 
 std::string chunk_name(const Sha256Digest& id) {
@@ -78,12 +82,52 @@ Result<std::string> Repository::get(const std::string& name) {
 }
 
 Status Repository::put(const std::string& name, const std::string& bytes) {
-  if (bytes.size() > object_size_max)
-    return Error{ErrorCode::unsupported, name + " would be larger than 256 MiB"};
+  if (bytes.size() > object_size_max) return object_too_large(name);
   return with_retries(environment_, [&] {
     const Status locked = lock_.keep();
     return locked ? store_.put(name, bytes) : locked;
   });
+}
+
+void Repository::disable_conditional_writes() {
+  if (conditional_writes_.exchange(false))
+    environment_.notify(
+        "warning: the destination has no conditional writes, so a delayed write could replace a "
+        "log object or a manifest; ouro backup verify finds such damage");
+}
+
+Status Repository::probe_conditional_writes() {
+  Status probe = with_retries(environment_, [this] { return lock_.try_overwrite(); });
+  if (probe || probe.error().code == ErrorCode::unsupported)
+    disable_conditional_writes();
+  else if (probe.error().code == ErrorCode::exists)
+    conditional_writes_ = true;
+  else
+    return probe;
+  return {};
+}
+
+Status Repository::put_once(const std::string& name, const std::string& bytes) {
+  if (bytes.size() > object_size_max) return object_too_large(name);
+  return with_retries(environment_, [&] { return try_put_once(name, bytes); });
+}
+
+Status Repository::try_put_once(const std::string& name, const std::string& bytes) {
+  if (Status locked = lock_.try_confirm(); !locked) return locked;
+  if (conditional_writes_) {
+    Status written = store_.put_if_absent(name, bytes);
+    // The probe misses this on a share: the kernel rejects a taken name without asking the server.
+    if (!written && written.error().code == ErrorCode::unsupported)
+      disable_conditional_writes();
+    else if (written || written.error().code != ErrorCode::exists)
+      return written;
+  }
+  const Result<std::string> stored = store_.get(name);
+  if (stored && *stored == bytes) return {};  // an earlier attempt has succeeded
+  if (stored) return Error{ErrorCode::exists, name + " was already written by another run"};
+  if (stored.error().code != ErrorCode::not_found) return about_object(name, stored.error());
+  if (conditional_writes_) return Error{ErrorCode::busy, name + " exists, but cannot be read yet"};
+  return store_.put(name, bytes);
 }
 
 Status Repository::remove(const std::string& name) {

@@ -69,6 +69,12 @@ class Repository {
 
   Result<std::string> get(const std::string& name);
   Status put(const std::string& name, const std::string& bytes);
+  /// Finds out whether the store enforces conditional writes, and warns if not. A run that uses
+  /// put_once() calls it right after it has taken its lock.
+  Status probe_conditional_writes();
+  /// For log objects and manifests. Confirms the lock first. Succeeds if the object already has
+  /// these bytes; Error exists if it has others.
+  Status put_once(const std::string& name, const std::string& bytes);
   Status remove(const std::string& name);
   /// Tries to remove an object that this run wrote, even if the lock has lapsed.
   void withdraw(const std::string& name);
@@ -110,12 +116,16 @@ class Repository {
   void warn_of_unusable(const Error& error);
 
  private:
+  Status try_put_once(const std::string& name, const std::string& bytes);
+  void disable_conditional_writes();
+
   ObjectStore& store_;
   Environment& environment_;
   const Keyring* keys_;
   DestinationLock lock_;
   ChunkOverlay overlay_;
   std::atomic<std::uint64_t> unusable_ = 0;
+  std::atomic<bool> conditional_writes_ = true;
 };
 
 /// Releases the repository's lock at the end of a scope.

@@ -6,6 +6,7 @@
 #include "backup/store/object_store.hpp"
 
 #include <algorithm>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -53,6 +54,8 @@ struct MemoryStore final : ObjectStore {
     WallTime modified = 0;
   };
 
+  enum class Conditions : std::uint8_t { enforced, ignored, rejected };
+
   explicit MemoryStore(FakeEnvironment& its) : environment(its) {}
 
   Result<std::string> get(const std::string& name) override {
@@ -65,6 +68,15 @@ struct MemoryStore final : ObjectStore {
     return environment.step("put " + name, [&] {
       objects[name] = {bytes, environment.true_time()};
       return Status();
+    });
+  }
+  Status put_if_absent(const std::string& name, const std::string& bytes) override {
+    return environment.step("put " + name, [&]() -> Status {
+      if (conditions == Conditions::rejected) return Error{ErrorCode::unsupported, name};
+      if (conditions == Conditions::enforced && objects.contains(name))
+        return Error{ErrorCode::exists, name};
+      objects[name] = {bytes, environment.true_time()};
+      return {};
     });
   }
   Status remove(const std::string& name) override {
@@ -94,6 +106,7 @@ struct MemoryStore final : ObjectStore {
 
   FakeEnvironment& environment;
   std::map<std::string, Object> objects;
+  Conditions conditions = Conditions::enforced;
 };
 
 struct MemoryScratch final : Scratch {

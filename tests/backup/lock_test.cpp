@@ -53,6 +53,42 @@ TEST_CASE("a backup whose lock was removed leaves no manifest, whatever its own 
   CHECK(world.store.names("manifests/").empty());
 }
 
+TEST_CASE("a renewal replaces an unreadable lock, but not a missing one") {
+  BackupWorld world;
+  DestinationLock lock(world.store, world.environment, 60s);
+  REQUIRE(lock.acquire(LockMode::shared).has_value());
+  world.environment.fault = [](const std::string& step) {
+    return step.starts_with("get ") ? Status(Error{ErrorCode::io, "bad sector"}) : Status();
+  };
+  for (int i = 0; i < 10; ++i) {
+    world.environment.wait(10s);
+    CHECK(lock.keep().has_value());
+  }
+  world.heal();
+  world.store.objects.clear();
+  world.environment.wait(10s);
+  CHECK(lock.keep().error().code == ErrorCode::closed);
+  CHECK(world.store.objects.empty());
+}
+
+TEST_CASE("a follower that may not delete waits for the lock of another run, but not for its own") {
+  BackupWorld world;
+  world.environment.fault = [](const std::string& step) {
+    return step.starts_with("remove ") ? Status(Error{ErrorCode::denied, "denied"}) : Status();
+  };
+  DestinationLock stopped(world.store, world.environment, 60s);
+  REQUIRE(stopped.acquire_as_follower(1).has_value());
+  stopped.release();
+  REQUIRE(stopped.acquire_as_follower(1).has_value());
+  CHECK(world.environment.now == 0s);
+  DestinationLock restarted(world.store, world.environment, 60s);
+  REQUIRE(restarted.acquire_as_follower(1).has_value());
+  CHECK(world.environment.now > 60s);
+  CHECK(world.store.names("locks/").size() == 3);
+  world.environment.on_wait = [&restarted] { static_cast<void>(restarted.keep()); };
+  CHECK(stopped.acquire_as_follower(1).error().code == ErrorCode::exists);
+}
+
 TEST_CASE("a prune that is paused past its lock's expiry deletes nothing more") {
   BackupWorld world;
   REQUIRE(world.create().has_value());

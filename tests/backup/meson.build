@@ -18,4 +18,5 @@ suites += {'backup': [
     's3_test.cpp',
     'safe_restore_test.cpp',
     'typed_buckets_test.cpp',
+    'write_once_test.cpp',
   ), [backup]]}

@@ -100,6 +100,9 @@ TEST_CASE("prune frees a destination that is too full for its lock") {
         if (full && !(takes_empty && bytes.empty())) return Error{ErrorCode::no_space, "full"};
         return store.put(name, bytes);
       }
+      Status put_if_absent(const std::string& name, const std::string& bytes) override {
+        return store.put_if_absent(name, bytes);
+      }
       Status remove(const std::string& name) override {
         full = full && !name.starts_with("manifests/");
         return store.remove(name);

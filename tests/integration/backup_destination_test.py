@@ -13,6 +13,13 @@ SHARE_SOURCE = r"""
 #include <unistd.h>
 int chmod(const char* path, mode_t mode) { errno = EPERM; return -1; }
 int fchmod(int file, mode_t mode) { errno = EOPNOTSUPP; return -1; }
+int renameat2(int a, const char* from, int b, const char* to, unsigned flags) {
+  errno = access(to, F_OK) == 0 ? EEXIST : EINVAL;
+  return -1;
+}
+#ifdef NO_LINKS
+int link(const char* from, const char* to) { errno = EPERM; return -1; }
+#endif
 int fsync(int file) {
   struct stat status;
   if (fstat(file, &status) != 0 || !S_ISDIR(status.st_mode)) return syscall(SYS_fsync, file);
@@ -28,11 +35,11 @@ class DestinationTest(BackupTest):
         self.node, self.flags = self.single_node("n1")
         fill(self.node, "b", 10)
 
-    def share(self, directory_error):
-        """Variables that make chmod fail, and the fsync of a directory with the given errno."""
+    def share(self, directory_error, *flags):
+        """Variables that make chmod and renameat2 fail, and the fsync of a directory with the given errno."""
         library = self.root / f"{directory_error}.so"
-        subprocess.run(["cc", "-shared", "-fPIC", f"-DDIRECTORY_ERROR={directory_error}", "-xc", "-", "-o", library],
-                       input=SHARE_SOURCE.encode(), check=True)
+        subprocess.run(["cc", "-shared", "-fPIC", f"-DDIRECTORY_ERROR={directory_error}", *flags,
+                        "-xc", "-", "-o", library], input=SHARE_SOURCE.encode(), check=True)
         return {"LD_PRELOAD": str(library),
                 "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
 
@@ -46,6 +53,14 @@ class DestinationTest(BackupTest):
         self.assertEqual([each["ok"] for each in self.backup("verify", destination)["backups"]], [True])
         self.assertEqual({path.stat().st_mode & 0o077 for path in destination.rglob("*")}, {0})
         self.assertIn("Input/output error", self.failure(1, "create", destination, *self.flags, **self.share("EIO")))
+
+    def test_a_share_causes_a_warning_only_if_it_also_lacks_hard_links(self) -> None:
+        destination = self.root / "share"
+        for flags in ([], ["-DNO_LINKS"]):
+            done = self.run_backup(0, "create", destination, *self.flags, **self.share("EINVAL", *flags))
+            self.assertEqual(done.stderr.count(b"no conditional writes"), len(flags))
+        self.assertEqual([each["ok"] for each in self.backup("verify", destination)["backups"]], [True, True])
+        self.assertEqual(list(destination.rglob("*.partial-*")), [])
 
     def check_that_root_writes_as_the_owner(self, parent_mode):
         destination, private, owner = self.root / "backups", self.root / "private", 65534

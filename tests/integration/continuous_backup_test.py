@@ -285,6 +285,29 @@ class ContinuousBackup(BackupTest):
         self.assertIn("--backup 000001", self.failure(3, *at, text_of(before)))
         self.assertEqual(self.restore("latest", "--backup", "1")["keys"], 1)
 
+    def test_a_follower_outlasts_an_unmounted_share_and_harms_no_log(self) -> None:
+        def mount(name: str) -> None:
+            (self.root / name).mkdir(exist_ok=True)
+            (self.root / "link").symlink_to(name)
+            (self.root / "link").replace(self.where[0])
+
+        self.where = [self.root / "mounted"]
+        mount("share")
+        self.create("b", conflict="strong", shards=1)
+        follower = self.follow("b")
+        wait_until(lambda: "earliest" in self.ok("GET", "/v1/backup").body.decode(), 60, "the report")
+        self.backup("create", self.root / "elsewhere", *self.flags)
+        saved = {path: path.read_bytes() for path in self.root.glob("share/log/*/" + "?" * 12)}
+        mount("empty")
+        fill(self.node, "b", 5)
+        meanwhile = self.now()
+        wait_until(lambda: b"was found empty" in run_ouro("doctor", *self.flags).stdout, 60, "doctor", interval=0.5)
+        mount("share")
+        self.await_log(self.now(), ["b"])
+        self.assertIsNone(follower.poll())
+        self.assertEqual({path: path.read_bytes() for path in saved}, saved)
+        self.assertEqual(self.restore(text_of(meanwhile), "--bucket", "b", "--as", "copy")["keys"], 5)
+
     def test_doctor_warns_of_lag_until_the_report_is_cleared(self):
         def grades():
             findings = json.loads(run_ouro("doctor", "--json", *self.flags).stdout)

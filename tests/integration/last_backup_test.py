@@ -84,6 +84,25 @@ class OneNode(BackupTest):
         self.assertEqual((recorded(self.node), metric(self.node), self.findings()), (None, None, []))
         self.assertEqual(self.node.ask("DELETE", "/v1/backup/last").status, 204)
 
+    def test_an_emptied_destination_causes_warnings_until_it_returns_or_the_record_is_cleared(self) -> None:
+        destination = self.root / "backups"
+
+        def create(grade: str) -> None:
+            messages = self.run_backup(0, "create", destination, *self.flags).stderr
+            self.assertEqual(b"was found empty" in messages, grade == "warning")
+            self.assertEqual([finding["grade"] for finding in self.findings()], [grade])
+        create("ok")
+        share = destination.rename(self.root / "share")
+        create("warning")
+        create("warning")
+        destination.rename(self.root / "covered")
+        share.rename(destination)
+        create("ok")
+        destination.rename(share)
+        create("warning")
+        self.node.ask("DELETE", "/v1/backup/last")
+        create("ok")
+
     def test_a_time_in_the_future_is_recorded_as_the_present(self):
         self.assertEqual(self.record(days_ago=-1000).status, 204)
         self.assertLess(metric(self.node), report(self.node)["finished_us"] / 1e6 + 1)

@@ -146,6 +146,8 @@ class Mock(http.server.ThreadingHTTPServer):
         if request.method == "PUT":
             if request.headers["Content-MD5"] != base64.b64encode(hashlib.md5(request.body).digest()).decode():
                 return error(400, "InvalidRequest", "Object Lock requires a checksum")
+            if request.headers["If-None-Match"] == "*" and key in self.objects:
+                return error(412, "PreconditionFailed")
             self.objects[key] = request.body, timestamp()
             return 200, b"", {}
         if request.method == "DELETE":

@@ -266,6 +266,35 @@ class MockTest(BackupTest):
         self.assertIn("check the endpoint", self.failure(1, "list", DESTINATION))
         self.assertEqual(len(self.s3.requests), 2)
 
+    def test_a_manifest_is_written_once_despite_a_conflict_and_a_lost_response(self) -> None:
+        conditions = []
+
+        def rule(request: s3_mock.Request) -> object:
+            if request.method != "PUT" or "/manifests/" not in request.path:
+                return None
+            conditions.append(request.headers["If-None-Match"])
+            if len(conditions) == 1:
+                return error(409, "ConditionalRequestConflict")
+            response = self.s3.serve_bucket(request)
+            return error(500, "InternalError") if len(conditions) == 2 else response
+        self.s3.rule = rule
+        self.assertNotIn("no conditional writes", self.create())
+        self.assertEqual(conditions, ["*"] * 3)
+
+    def test_a_server_that_rejects_or_ignores_conditions_works_with_a_warning(self) -> None:
+        for response in (error(501, "NotImplemented"), error(400, "InvalidArgument"), (200, b"", {})):
+            self.s3.rule = lambda request, fixed=response: fixed if request.headers["If-None-Match"] else None
+            self.assertEqual(self.create().count("no conditional writes"), 1)
+        self.assertEqual([each["ok"] for each in self.backup("verify", DESTINATION)["backups"]], [True] * 3)
+
+    def test_a_follower_that_lost_its_lock_waits_until_it_may_write_again(self) -> None:
+        runs_until = self.follow()
+        refusals = {"GET": error(404, "NoSuchKey"), "PUT": error(403, "AccessDenied")}
+        self.s3.rule = lambda request: refusals.get(request.method) if "/locks/" in request.path else None
+        runs_until(lambda messages: "AccessDenied" in messages)
+        self.s3.rule = lambda request: None
+        self.assert_log_continues(runs_until)
+
     def test_an_archived_object_is_requested_once(self):
         self.create()
         self.s3.requests.clear()

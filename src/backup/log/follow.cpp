@@ -82,9 +82,10 @@ class FollowRun {
       wanted_ = 0;
       if (status || environment_.interrupted()) return status;
       const ErrorCode code = status.error().code;
-      if (!started_ || code == ErrorCode::denied || code == ErrorCode::untrusted ||
-          code == ErrorCode::exists || code == ErrorCode::invalid_argument ||
-          code == ErrorCode::unsupported)
+      // A mount point without its share is often not writable.
+      const bool denied = code == ErrorCode::denied && !repository_.lock().is_missing();
+      if (!started_ || denied || code == ErrorCode::untrusted || code == ErrorCode::exists ||
+          code == ErrorCode::invalid_argument || code == ErrorCode::unsupported)
         return status;
       environment_.notify("warning: " + status.error().message + "; trying again");
       environment_.wait(pause_);
@@ -96,6 +97,7 @@ class FollowRun {
     Follower follower(cluster_, repository_, options_);
     if (Status opened = follower.open(); !opened)
       return environment_.interrupted() ? Status() : opened;
+    if (follower.recorded().follower_destination == options_.destination) followed_before_ = true;
     started_ = true;
     while (!environment_.interrupted()) {
       if (keys_ != nullptr && keys_->poll(environment_)) break;
@@ -132,7 +134,10 @@ class FollowRun {
 
   bool take_base() {
     environment_.notify("taking a base backup");
-    const Result<CreateReport> base = create_backup(cluster_, bases_, options_.base);
+    CreateOptions options = options_.base;
+    options.destination = options_.destination;
+    if (followed_before_) options.followed_before = options_.destination;
+    const Result<CreateReport> base = create_backup(cluster_, bases_, options);
     if (base) environment_.notify("took base backup " + base->summary.id);
     if (base && options_.on_base) options_.on_base(base->summary);
     if (!base && !environment_.interrupted())
@@ -176,7 +181,8 @@ class FollowRun {
   Repository bases_;
   Duration pause_ = follow_retry_min;  // before the next follower
   std::atomic<bool> started_ = false;
-  std::atomic<std::uint64_t> wanted_ = 0;  // see Follower::wanted_base()
+  std::atomic<bool> followed_before_ = false;  // the destination has had restorable times
+  std::atomic<std::uint64_t> wanted_ = 0;      // see Follower::wanted_base()
 };
 
 }  // namespace

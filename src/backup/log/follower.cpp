@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <iterator>
 #include <mutex>
 #include <utility>
@@ -23,6 +24,8 @@ constexpr std::size_t followed_buckets_max = 1000;
 constexpr Duration follower_report_interval = std::chrono::minutes(1);
 /// The whole log is listed once in so many intervals, to notice missing objects.
 constexpr int intervals_per_log_check = 360;
+/// How long a base and the log before it must be missing until they count as pruned.
+constexpr Duration pruned_base_grace = std::chrono::hours(1);
 
 void begin_successor(LogObject& object) {
   ++object.sequence;
@@ -37,32 +40,6 @@ void begin_successor(LogObject& object) {
   }
 }
 
-/// From when the lag of a bucket without an open interval counts. It comes from the log, so that a
-/// follower that keeps restarting or losing its cursor does not appear to keep up.
-WallTime unrestorable_since(const BucketLog& log) {
-  WallTime time = log.since;
-  for (const LogInterval& interval : log.intervals) time = std::max(time, interval.to);
-  return time;
-}
-
-/// Closes the intervals that need a missing object, so that their buckets get a new base.
-void close_broken_intervals(LogObject& next, const std::vector<std::uint64_t>& present,
-                            Environment& environment) {
-  std::uint64_t missing = next.sequence - 1;
-  for (auto at = present.rbegin(); at != present.rend() && *at >= missing; ++at) missing = *at - 1;
-  std::vector<std::string> broken;
-  for (auto& [name, log] : next.buckets) {
-    if (std::ranges::none_of(log.intervals, &LogInterval::open)) continue;
-    for (LogInterval& interval : log.intervals)
-      if (interval.first <= missing) interval.open = false;
-    if (std::ranges::none_of(log.intervals, &LogInterval::open)) broken.push_back(name);
-  }
-  if (!broken.empty())
-    environment.notify(
-        fmt::format("warning: {} is missing, so these buckets need a new base backup: {}",
-                    log_object_name(next.founding, missing), some_names(broken)));
-}
-
 }  // namespace
 
 Status Follower::open() {
@@ -72,6 +49,7 @@ Status Follower::open() {
   Status status = require(info_.feature_level, Feature::continuous_backup, "a continuous backup");
   if (status) status = check_encryption(cluster_, repository_, options_.base);
   if (status) status = repository_.lock().acquire_as_follower(info_.founding);
+  if (status) status = repository_.probe_conditional_writes();
   if (!status) return status;
   Result<LogInventory> logs = repository_.list_logs();
   if (!logs) return logs.error();
@@ -81,20 +59,22 @@ Status Follower::open() {
   const Result<std::vector<CatalogEntry>> catalog = read_catalog(repository_, nullptr);
   if (!catalog) return catalog.error();
   // If the end of the log is lost, its numbers are not used again: a backup may refer to them.
-  std::uint64_t used = sequences.empty() ? 0 : sequences.back();
+  const std::uint64_t listed = sequences.empty() ? 0 : sequences.back();
+  std::uint64_t used = listed;
   for (const CatalogEntry& entry : *catalog)
     if (entry.summary.founding == info_.founding) used = std::max(used, entry.summary.log_sequence);
   next_ = *std::move(head);
-  if (next_.sequence != used) {
+  for (auto& [name, log] : next_.buckets) sort_intervals(log);  // release 0.6.0 does not
+  if (next_.sequence != listed || (listed == 0 && used != 0)) {
     environment_.notify(
         "warning: the end of the log is lost, so all buckets need a new base backup");
     for (auto& [name, log] : next_.buckets) end_intervals(log);
-    next_.sequence = used;
-    next_.hash = {};
   }
+  // The changes of missing objects are read again. If those return, replaying both does no harm.
+  if (std::exchange(next_.sequence, used) != used) next_.hash = {};
   begin_successor(next_);
-  close_broken_intervals(next_, sequences, environment_);
-  listed_at_ = environment_.elapsed();
+  first_ = next_.sequence;
+  note_log(sequences);
   return {};
 }
 
@@ -112,28 +92,29 @@ Result<bool> Follower::poll() {
     environment_.notify("the cluster responds again");
   info_ = *info;
   note_buckets();
-  if (const Status found = find_bases(); !found) return found.error();
+  if (const Status checked = check_destination(); !checked) return checked.error();
   Result<bool> more = read_buckets();
   if (!more) return more;
   if (urgent_) report_at_ = {};
   if (std::exchange(urgent_, false) || environment_.elapsed() >= flush_at_)
     if (const Status written = flush(); !written) return written.error();
-  if (environment_.elapsed() >= listed_at_ + intervals_per_log_check * options_.interval) {
-    Result<LogInventory> logs = repository_.list_logs();
-    if (!logs) return logs.error();
-    close_broken_intervals(next_, (*logs)[next_.founding], environment_);
-    listed_at_ = environment_.elapsed();
-  }
   if (!dirty_ && environment_.elapsed() >= report_at_) report();
   return more;
 }
 
 Status Follower::flush() {
   if (!dirty_) return {};
-  const std::string object = seal_log_object(next_, repository_.active_key(), environment_);
-  Status written = repository_.put(log_object_name(next_.founding, next_.sequence), object);
+  // A second call must write the same bytes, because the first may have succeeded after all.
+  if (sealed_.empty()) {
+    if (Status checked = check_first_object(); !checked) return checked;
+    sealed_ = seal_log_object(next_, repository_.active_key(), environment_);
+  }
+  Status written = repository_.put_once(log_object_name(next_.founding, next_.sequence), sealed_);
+  if (!written && written.error().code == ErrorCode::exists)
+    return Error{ErrorCode::stale_epoch, written.error().message};
   if (!written) return written;
-  next_.hash = sha256(object);
+  next_.hash = sha256(std::exchange(sealed_, {}));
+  if (next_.sequence == first_) first_hash_ = next_.hash;
   begin_successor(next_);
   buffered_ = 0;
   dirty_ = false;
@@ -143,12 +124,51 @@ Status Follower::flush() {
   return {};
 }
 
+// Without conditional writes, a delayed write of the previous follower can replace the first object
+// of this one. That becomes less likely with time, so the pauses between checks double.
+Status Follower::check_first_object() {
+  if (!std::has_single_bit(next_.sequence - first_)) return {};
+  const std::string first = log_object_name(next_.founding, first_);
+  const Result<std::string> stored = repository_.get(first);
+  if (!stored) return is_unusable(stored.error()) ? Status() : stored.error();
+  if (sha256(*stored) == first_hash_) return {};
+  if (Status locked = repository_.lock().try_confirm(); !locked) return locked;
+  first_hash_ = sha256(*stored);
+  environment_.notify("warning: " + first +
+                      " was replaced, so the times from there to the next base backup are lost");
+  for (auto& [name, log] : next_.buckets)
+    for (LogInterval& interval : log.intervals)
+      if (interval.first <= first_) interval.open = false;
+  return {};
+}
+
+bool Follower::is_intact(const LogInterval& interval) const {
+  const bool has_gap = interval.first <= missing_ && (interval.open || missing_ <= interval.last);
+  return !has_gap && examined_.contains(interval.base);
+}
+
+// The others stay open in the log too, so they lose no time if the missing object returns.
+std::vector<LogInterval> Follower::growing_intervals(const BucketLog& log) const {
+  std::vector<LogInterval> growing;
+  std::ranges::copy_if(log.intervals, std::back_inserter(growing),
+                       [this](const LogInterval& each) { return each.open && is_intact(each); });
+  return growing;
+}
+
+// From when the lag of a bucket without a growing interval counts. It comes from the log, so that a
+// follower that keeps restarting or losing its cursor does not appear to keep up.
+WallTime Follower::unrestorable_since(const BucketLog& log) const {
+  WallTime time = log.since;
+  for (const LogInterval& interval : log.intervals)
+    if (is_intact(interval)) time = std::max(time, interval.to);
+  return time;
+}
+
 std::uint64_t Follower::wanted_base() const {
   std::uint64_t position = 0;
   for (const auto& [name, progress] : progress_) {
     const BucketLog& log = next_.buckets.at(name);
-    if (!log.cursor.empty() && progress.bases.empty() &&
-        std::ranges::none_of(log.intervals, &LogInterval::open))
+    if (!log.cursor.empty() && progress.bases.empty() && growing_intervals(log).empty())
       position = std::max(position, log.started);
   }
   return position;
@@ -180,23 +200,64 @@ void Follower::note_buckets() {
   }
 }
 
-Status Follower::find_bases() {
+Status Follower::check_destination() {
   const bool had_bases = wanted_base() == 0;
   if (had_bases && environment_.elapsed() < search_at_) return {};
   search_at_ = environment_.elapsed() + options_.interval;
   const Result<std::vector<std::string>> ids = repository_.backup_ids();
   if (!ids) return ids.error();
-  keep_intervals_of(next_, *ids);
-  for (const std::string& id : *ids) {
+  const auto is_gone = [&](const std::string& id) { return std::ranges::count(*ids, id) == 0; };
+  const bool lost_backups = std::ranges::any_of(examined_, is_gone);
+  if (Status found = find_bases(*ids); !found) return found;
+  if (lost_backups ||
+      environment_.elapsed() >= listed_at_ + intervals_per_log_check * options_.interval) {
+    Result<LogInventory> logs = repository_.list_logs();
+    if (!logs) return logs.error();
+    if (Status locked = repository_.lock().confirm(); !locked) return locked;
+    note_log((*logs)[next_.founding]);
+  }
+  // If the end of the log is missing, the next backup is a base only if it finds a newer object.
+  if (had_bases && wanted_base() != 0) dirty_ = urgent_ = true;
+  return {};
+}
+
+// Finds the newest missing object, and forgets the intervals of pruned bases.
+void Follower::note_log(const std::vector<std::uint64_t>& present) {
+  listed_at_ = environment_.elapsed();
+  missing_ = next_.sequence - 1;
+  for (auto at = present.rbegin(); at != present.rend() && *at >= missing_; ++at)
+    missing_ = std::min(missing_, *at - 1);
+  std::map<std::string, Duration> earlier = std::exchange(pruned_at_, {});
+  const auto is_pruned = [&](const LogInterval& each) {
+    if (examined_.contains(each.base) || present.empty() || present.front() < each.first)
+      return false;
+    pruned_at_.insert(*earlier.try_emplace(each.base, listed_at_).first);
+    return listed_at_ - pruned_at_.at(each.base) >= pruned_base_grace;
+  };
+  std::vector<std::string> broken;
+  for (auto& [name, log] : next_.buckets) {
+    std::erase_if(log.intervals, is_pruned);
+    // A base that waits for its adoption may be all that a prune has left.
+    if (progress_.contains(name) && !progress_.at(name).bases.empty()) continue;
+    if (!log.intervals.empty() && log.intervals.back().open &&
+        log.intervals.back().first <= missing_)
+      broken.push_back(name);
+  }
+  if (!broken.empty())
+    environment_.notify(
+        fmt::format("warning: {} is missing, so these buckets need a new base backup: {}",
+                    log_object_name(next_.founding, missing_), some_names(broken)));
+}
+
+Status Follower::find_bases(const std::vector<std::string>& ids) {
+  for (const std::string& id : ids) {
     if (examined_.contains(id)) continue;
     Status examined = examine_backup(id);
     if (!examined && !is_unusable(examined.error())) return examined;
     if (!examined)
       environment_.notify("warning: the log cannot build on a backup: " + examined.error().message);
   }
-  examined_ = std::set<std::string>(ids->begin(), ids->end());
-  // If the destination was emptied, the next backup is a base only if it finds a log there.
-  if (had_bases && wanted_base() != 0) dirty_ = urgent_ = true;
+  examined_ = std::set<std::string>(ids.begin(), ids.end());
   return {};
 }
 
@@ -338,9 +399,7 @@ void Follower::report() {
   std::vector<FollowedRange> ranges;
   for (const auto& [name, progress] : progress_) {
     const BucketLog& log = next_.buckets.at(name);
-    std::vector<LogInterval> open;
-    std::ranges::copy_if(log.intervals, std::back_inserter(open), &LogInterval::open);
-    const std::vector<TimeRange> times = restorable_ranges(open);
+    const std::vector<TimeRange> times = restorable_ranges(growing_intervals(log));
     const WallTime waiting_since = std::max(progress.waiting_since, unrestorable_since(log));
     const TimeRange newest = times.empty() ? TimeRange{0, waiting_since} : times.back();
     ranges.push_back({{name, log.generation}, newest.from, newest.to});

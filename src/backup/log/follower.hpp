@@ -43,10 +43,12 @@ class Follower {
   /// Reads a page of each bucket, and writes an object if one is due. True if it should be called
   /// again at once. A cluster or bucket that is unavailable causes only a warning.
   Result<bool> poll();
-  /// Writes what was read since the last object.
+  /// Writes what was read since the last object. Error stale_epoch if another run has written it.
   Status flush();
   /// The log position that a new backup must have to serve all buckets; 0 if none needs one.
   std::uint64_t wanted_base() const;
+  /// As of the last open() or poll().
+  const RecordedBackups& recorded() const { return info_.backups; }
 
  private:
   /// What need not outlast this object.
@@ -65,7 +67,14 @@ class Follower {
   };
 
   void note_buckets();
-  Status find_bases();
+  /// Whether its base and its log objects were there at the last check.
+  bool is_intact(const LogInterval& interval) const;
+  std::vector<LogInterval> growing_intervals(const BucketLog& log) const;
+  WallTime unrestorable_since(const BucketLog& log) const;
+  Status check_destination();
+  void note_log(const std::vector<std::uint64_t>& present);
+  Status check_first_object();
+  Status find_bases(const std::vector<std::string>& ids);
   Status examine_backup(const std::string& id);
   Result<bool> read_buckets();
   Result<Reading> read_bucket(const std::string& name, const BucketLog& log) const;
@@ -81,12 +90,17 @@ class Follower {
   const FollowOptions& options_;
   const LockRelease release_;
   ClusterInfo info_;
-  LogObject next_;                            // the object that is being filled
-  std::map<std::string, Progress> progress_;  // of the followed buckets
-  std::set<std::string> examined_;            // backups
-  std::size_t buffered_ = 0;                  // bytes in `next_`
-  bool dirty_ = false;                        // `next_` differs from its predecessor
-  bool urgent_ = false;                       // it is written at the end of this poll
+  LogObject next_;                             // the object that is being filled
+  std::map<std::string, Progress> progress_;   // of the followed buckets
+  std::set<std::string> examined_;             // the backups at the destination
+  std::map<std::string, Duration> pruned_at_;  // when each base first appeared to be pruned
+  std::uint64_t missing_ = 0;                  // the newest object that the log lacks
+  std::uint64_t first_ = 0;                    // the first object of this follower
+  Sha256Digest first_hash_{};
+  std::string sealed_;        // `next_`, once a write of it has begun
+  std::size_t buffered_ = 0;  // bytes in `next_`
+  bool dirty_ = false;        // `next_` differs from its predecessor
+  bool urgent_ = false;       // it is written at the end of this poll
   Duration flush_at_{}, search_at_{}, report_at_{}, listed_at_{};
   std::string cluster_warning_, limit_warning_, report_warning_;
 };

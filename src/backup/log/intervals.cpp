@@ -63,6 +63,11 @@ void add_interval(BucketLog& log, LogInterval interval) {
   if (log.intervals.size() == log_entries_max) log.intervals.erase(log.intervals.begin());
   interval.from = millisecond_ceiling(interval.from);
   log.intervals.push_back(std::move(interval));
+  sort_intervals(log);
+}
+
+void sort_intervals(BucketLog& log) {
+  std::ranges::stable_sort(log.intervals, {}, &LogInterval::first);
 }
 
 bool append_page(BucketLog& log, const ChangePage& page, std::uint64_t sequence) {

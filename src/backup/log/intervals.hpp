@@ -18,6 +18,8 @@ constexpr WallTime round_distance_max = 30'000'000;
 
 /// Adds an interval that can begin at `interval.from`. At the limit, the oldest is forgotten.
 void add_interval(BucketLog& log, LogInterval interval);
+/// By their first objects. A restore takes the last that has its time, which then needs the fewest.
+void sort_intervals(BucketLog& log);
 /// Appends the page that follows the bucket's cursor to object `sequence`, and extends the open
 /// intervals. True if one has got its first restorable time.
 bool append_page(BucketLog& log, const ChangePage& page, std::uint64_t sequence);

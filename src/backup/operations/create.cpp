@@ -50,7 +50,8 @@ class BackupRun {
     if (const Status locked = repository_.lock().acquire(LockMode::shared); !locked)
       return locked.error();
     const LockRelease release(repository_);
-    Status status = begin();
+    Status status = repository_.probe_conditional_writes();
+    if (status) status = begin();
     if (!status) return status.error();
     status = read_buckets();
     if (status) status = finish();
@@ -90,11 +91,20 @@ class BackupRun {
     if (loaded) loaded = load_previous(*ids);
     if (loaded) loaded = note_log_position();
     if (loaded && options_.resume) loaded = load_checkpoint();
-    if (!loaded) return loaded;
-    const std::uint64_t last = ids->empty() ? 0 : sequence_of(ids->back()).value_or(0);
-    summary_.id =
-        make_backup_id(last + 1, summary_.started, static_cast<std::uint32_t>(environment_.next()));
-    return {};
+    if (loaded) summary_.id = next_id(*ids);
+    return loaded;
+  }
+
+  std::string next_id(const std::vector<std::string>& ids) {
+    RecordedBackups recorded = info_.backups;
+    if (!options_.followed_before.empty()) recorded.follower_destination = options_.followed_before;
+    auto random = static_cast<std::uint32_t>(environment_.next());
+    if (is_emptied(options_.destination, ids, recorded)) {
+      random &= emptied_id_mask;
+      environment_.notify(emptied_warning(options_.destination));
+    }
+    const std::uint64_t last = ids.empty() ? 0 : sequence_of(ids.back()).value_or(0);
+    return make_backup_id(last + 1, summary_.started, random);
   }
 
   /// Lets a follower use this backup as a base.
@@ -425,14 +435,12 @@ class BackupRun {
     if (!readable)
       return Error{ErrorCode::unsupported,
                    "the backup exceeds the limits of a manifest: " + readable.error().message};
-    Status status = repository_.lock().confirm();
-    if (!status) return status;
     const std::string name = manifest_name(summary_.id);
-    status = repository_.put(name, object);
+    Status status = repository_.put_once(name, object);
     if (status) status = repository_.lock().confirm();
     if (!status) {
       // The write may have landed after a prune deleted the chunks.
-      repository_.withdraw(name);
+      if (status.error().code != ErrorCode::exists) repository_.withdraw(name);
       return status;
     }
     report_.summary = std::move(manifest.summary);

@@ -22,6 +22,9 @@ struct CreateOptions {
   bool local = false;
   /// Bounds the unfinished chunks of each worker, and the records of small buckets.
   std::size_t buffer_bytes = std::size_t{128} << 20;
+  std::string destination{};  ///< As the cluster records it.
+  /// For a follower's base: RecordedBackups::follower_destination before it replaced that report.
+  std::string followed_before{};
 };
 
 struct CreateReport {

@@ -117,6 +117,27 @@ class ActingAsOwner {
   bool acting_ = false;
 };
 
+Status write_object_file(const std::string& root, const std::string& name, const std::string& bytes,
+                         bool replaces) {
+  net::PosixFileSystem files;
+  const ActingAsOwner owner(root, name);
+  const std::string path = owner.reachable(root + "/" + name);
+  // Two runs can write the same object at once.
+  const std::string partial =
+      fmt::format("{}{}{:016x}", path, partial_marker, net::SystemRandom().next());
+  Status status = net::create_directories_without_chmod(directory_of(path));
+  if (status) status = net::write_file_without_chmod(partial, bytes);
+  if (status)
+    status = replaces ? files.rename(partial, path) : net::rename_without_replacing(partial, path);
+  // An existing file may be that of an earlier attempt, which failed before this sync.
+  if (status || status.error().code == ErrorCode::exists)
+    if (const Status synced = net::sync_directory_if_supported(directory_of(path)); !synced)
+      status = synced;
+  if (status) return status;
+  static_cast<void>(files.remove(partial));  // prune deletes it otherwise
+  return owner.with_given_paths(status.error());
+}
+
 }  // namespace
 
 Result<std::string> DirectoryStore::get(const std::string& name) {
@@ -129,19 +150,11 @@ Result<std::string> DirectoryStore::get(const std::string& name) {
 }
 
 Status DirectoryStore::put(const std::string& name, const std::string& bytes) {
-  net::PosixFileSystem files;
-  const ActingAsOwner owner(root_, name);
-  const std::string path = owner.reachable(root_ + "/" + name);
-  // Two runs can write the same object at once.
-  const std::string partial =
-      fmt::format("{}{}{:016x}", path, partial_marker, net::SystemRandom().next());
-  Status status = net::create_directories_without_chmod(directory_of(path));
-  if (status) status = net::write_file_without_chmod(partial, bytes);
-  if (status) status = files.rename(partial, path);
-  if (status) status = net::sync_directory_if_supported(directory_of(path));
-  if (status) return status;
-  static_cast<void>(files.remove(partial));  // prune deletes it otherwise
-  return owner.with_given_paths(status.error());
+  return write_object_file(root_, name, bytes, true);
+}
+
+Status DirectoryStore::put_if_absent(const std::string& name, const std::string& bytes) {
+  return write_object_file(root_, name, bytes, false);
 }
 
 Status DirectoryStore::remove(const std::string& name) {

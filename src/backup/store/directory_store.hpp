@@ -19,6 +19,7 @@ class DirectoryStore final : public ObjectStore {
 
   Result<std::string> get(const std::string& name) override;
   Status put(const std::string& name, const std::string& bytes) override;
+  Status put_if_absent(const std::string& name, const std::string& bytes) override;
   Status remove(const std::string& name) override;
   Result<ObjectListing> list(const std::string& folder, const std::string& next) override;
 

@@ -29,6 +29,9 @@ class ObjectStore {
   virtual Result<std::string> get(const std::string& name) = 0;
   /// Creates or replaces the object, atomically and durably.
   virtual Status put(const std::string& name, const std::string& bytes) = 0;
+  /// Like put(), but Error exists if the name is taken, and unsupported if the store has no such
+  /// write. Some S3 servers report neither, and replace the object.
+  virtual Status put_if_absent(const std::string& name, const std::string& bytes) = 0;
   /// Succeeds if the object does not exist.
   virtual Status remove(const std::string& name) = 0;
   /// A page of the objects below `folder`, which ends with a slash.

@@ -31,7 +31,7 @@ bool is_out_of_space(unsigned status, const S3Error& error) {
          has_error_code(error, {"QuotaExceeded", "XMinioAdminBucketQuotaExceeded"});
 }
 
-ErrorCode s3_error_code(unsigned status, const S3Error& error) {
+ErrorCode s3_error_code(unsigned status, const S3Error& error, bool conditional) {
   if (is_out_of_space(status, error)) return ErrorCode::no_space;
   if (status == 401 || status == 403 || rejects_credentials(error) || is_retained_object(error) ||
       error.code == "InvalidObjectState")
@@ -42,7 +42,11 @@ ErrorCode s3_error_code(unsigned status, const S3Error& error) {
   const bool transient =
       (status >= 500 && status != 501) || status == 408 || status == 429 || damaged_in_transit ||
       has_error_code(error, {"RequestTimeout", "OperationAborted", "KMS.ThrottlingException"});
-  return transient ? ErrorCode::busy : ErrorCode::io;
+  if (transient || error.code == "ConditionalRequestConflict") return ErrorCode::busy;
+  if (conditional && (status == 412 || status == 409 || status == 304)) return ErrorCode::exists;
+  // If the condition is not the cause, the write without it fails too.
+  if (conditional && (status == 501 || status == 400)) return ErrorCode::unsupported;
+  return ErrorCode::io;
 }
 
 /// Empty if there is none.
@@ -64,11 +68,14 @@ std::string_view s3_advice(std::string_view method, unsigned status, const S3Err
 S3Failure diagnose_s3_failure(const net::HttpClientRequest& request, std::string_view region,
                               const net::HttpClientResponse& response) {
   std::string_view token;
-  for (const auto& [name, value] : request.fields)
+  bool conditional = false;
+  for (const auto& [name, value] : request.fields) {
     if (name == "x-amz-security-token") token = value;
+    if (name == "if-none-match") conditional = true;
+  }
   const S3Error error = parse_s3_error(response.body, token);
   S3Failure failure{
-      {s3_error_code(response.status, error),
+      {s3_error_code(response.status, error, conditional),
        fmt::format("S3 {} {}: status {}", request.method,
                    request.target.substr(0, request.target.find('?')), response.status)}};
   failure.stale_credentials = response.status == 401 || rejects_credentials(error);

@@ -56,6 +56,7 @@ struct S3Call {
   std::string name{};                          ///< Of the object. Empty for a listing.
   std::map<std::string, std::string> query{};  ///< Of a listing.
   std::string_view body{};
+  bool if_absent = false;  ///< Of a PUT.
 };
 
 /// The consecutive transient failures of one call.
@@ -81,6 +82,11 @@ class S3Store final : public ObjectStore {
 
   Status put(const std::string& name, const std::string& bytes) override {
     const Result<std::string> response = send({"PUT", name, {}, bytes});
+    return response ? Status() : response.error();
+  }
+
+  Status put_if_absent(const std::string& name, const std::string& bytes) override {
+    const Result<std::string> response = send({"PUT", name, {}, bytes, true});
     return response ? Status() : response.error();
   }
 
@@ -171,13 +177,15 @@ class S3Store final : public ObjectStore {
     if (!call.name.empty() || where.virtual_hosted) path += '/';
     if (!call.name.empty()) path += prefix_ + call.name;
     request.target = canonical_target(path, call.query);
-    const bool small = call.method != "GET" && call.body.size() <= small_body_max;
+    const bool small =
+        call.method == "GET" ? call.name.starts_with("locks/") : call.body.size() <= small_body_max;
     request.timeout = small ? small_request_timeout : transfer_timeout;
     if (call.method == "GET" && !call.name.empty()) request.response_body_max = object_size_max;
     if (call.method != "PUT") return request;
     request.body = call.body;
     request.fields = {{"content-type", "application/octet-stream"},
                       {"content-md5", content_md5(call.body)},
+                      {"if-none-match", call.if_absent ? "*" : ""},
                       {"x-amz-server-side-encryption", settings_.encryption},
                       {"x-amz-server-side-encryption-aws-kms-key-id", settings_.kms_key}};
     std::erase_if(request.fields, [](const auto& field) { return field.second.empty(); });

@@ -98,6 +98,7 @@ int run_backup_create(BackupArguments& arguments) {
   const auto cluster = backup_cluster(arguments.reach);
   if (!cluster) return tell_cluster_error(cluster.error());
   arguments.create.workers = arguments.workers;
+  arguments.create.destination = recorded_destination(arguments.destination.destination);
   arguments.how_to_continue = "repeat the command; with --resume it skips what was already read";
   std::optional<backup::Summary> created;
   const int code = run_on_destination(

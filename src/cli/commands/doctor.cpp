@@ -1,5 +1,6 @@
 // `ouro doctor` and `ouro debug bundle`: what is wrong, and all that tells of it.
 #include "api/monitoring/overview/advice_words.hpp"
+#include "backup/emptied_destination.hpp"
 #include "cli/commands/access_commands.hpp"
 #include "cli/commands/balance_report.hpp"
 #include "cli/commands/command_set.hpp"
@@ -130,6 +131,16 @@ void look_at_backup(const Json& overview, Findings& findings) {
                                   escaped(follower.value("destination", "")),
                                   duration_text(follower.value("lag_seconds", 0.0)))});
   const Json backup = overview.value("last_backup", Json());
+  if (backup.is_object() && backup::has_emptied_mark(backup.value("id", ""))) {
+    findings.push_back(
+        {Grade::warning,
+         fmt::format("the last backup went to {}, which was found empty although it had backups: "
+                     "mount it and take a new one, or clear the record with ouro api DELETE "
+                     "/v1/backup/last",
+                     escaped(backup.value("destination", ""))),
+         "ouro backup create DEST"});
+    return;
+  }
   if (!backup.is_object() || has_advice(overview, "backup_old")) return;
   findings.push_back({Grade::fine, fmt::format("the last backup, to {}, finished {} ago",
                                                escaped(backup.value("destination", "")),

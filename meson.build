@@ -2,8 +2,7 @@ project('ouro', 'cpp',
   version: '0.7.0',
   license: 'Apache-2.0',
   meson_version: '>=1.0.1',
-  # -O2 and line tables: a third less to compile than -O3 with full debug information. Assertions of
-  # libraries are off; Ouro's own (base/check.hpp) are always on.
+  # Assertions of libraries are off; Ouro's own (base/check.hpp) are always on.
   default_options: ['cpp_std=c++20', 'warning_level=3', 'optimization=2',
     'debug=false', 'b_ndebug=true', 'b_pie=true', 'unity=on', 'unity_size=40'])
 
@@ -17,9 +16,19 @@ add_project_arguments(
 compiler = meson.get_compiler('cpp')
 add_project_arguments(compiler.get_supported_arguments(
   # -fno-semantic-interposition lets the libraries, which are position-independent, inline their own functions.
-  '-g1', '-fno-semantic-interposition', '-Wshadow=local', '-Wnon-virtual-dtor', '-Wold-style-cast',
+  '-fno-semantic-interposition', '-Wshadow=local', '-Wnon-virtual-dtor', '-Wold-style-cast',
   # g++ 12 warns about Boost's and the library's own code under optimisation and sanitizers.
   '-Wno-maybe-uninitialized', '-Wno-restrict', '-Wno-interference-size', '-Wno-mismatched-new-delete'), language: 'cpp')
+
+# Stack traces have function names. Line tables take time to compile, so only the sanitizers get them.
+if get_option('b_sanitize') != 'none' and not get_option('debug')
+  add_project_arguments('-g1', language: 'cpp')
+endif
+
+# lld and mold link several times as fast as the default linker.
+if compiler.get_linker_id() == 'ld.bfd' and not get_option('b_lto')
+  add_project_link_arguments(compiler.first_supported_link_argument('-fuse-ld=lld', '-fuse-ld=mold'), language: 'cpp')
+endif
 
 # g++ collects its garbage less often, which saves time and needs more memory (scripts/packages.sh).
 if compiler.get_id() == 'gcc'
@@ -57,8 +66,11 @@ json = dependency('nlohmann_json', default_options: wrapped)
 libcrypto = dependency('libcrypto', version: '>=3.0')
 curl = dependency('libcurl', version: '>=7.87')
 here = include_directories('.', 'src')
-# For code off the request path: -O1 compiles faster than -O2.
-light_optimization = get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []
+# Hot code has the build's optimization level. Cold code has -Og, which compiles in half the time
+# (docs/internals/building.md).
+tier_options = {'hot': [], 'cold': get_option('optimization') in ['1', '2', '3'] ? ['optimization=g'] : []}
+# The linker keeps the first copy of an inline function, so the program links these before all cold code.
+hot_libraries = []
 # For libraries with a few sources too many for one unit: a second would compile the same headers for little.
 large_units = ['unity_size=@0@'.format(get_option('unity_size') * 4 / 3)]
 # The options of libraries that are being edited, and so are compiled without unity (CONTRIBUTING.md).
@@ -99,7 +111,7 @@ subdir('sim')
 subdir('web')
 subdir('src')
 
-ouro = executable('ouro', 'src/cli/main.cpp', dependencies: [allocator, cli, fmt], install: true)
+ouro = executable('ouro', 'src/cli/main.cpp', link_whole: hot_libraries, dependencies: [allocator, cli, fmt], install: true)
 # Manual pages and completion are made of the tree of commands; a test holds this list against it.
 if meson.can_run_host_binaries() and get_option('b_sanitize') == 'none'
   plain = {'OURO_NODE': ''}  # which the pages would tell as the default

@@ -98,7 +98,7 @@ engine_sources = files(
   'value/value_writer.cpp',
 )
 
-engine = declare_dependency(
-  link_with: static_library('engine', engine_sources, dependencies: [base, lz4],
-    override_options: no_unity.get('engine', []), build_by_default: not meson.is_subproject(), kwargs: private_archive),
-  dependencies: [base, lz4])
+storage_library = static_library('engine', engine_sources, dependencies: [base, lz4],
+  build_by_default: not meson.is_subproject(), kwargs: private_archive, override_options: no_unity.get('engine', []))
+hot_libraries += storage_library
+engine = declare_dependency(link_with: storage_library, dependencies: [base, lz4])

@@ -30,7 +30,8 @@ client_library = static_library('ouro-client',
     '../src/client/sdk/query.cpp', '../src/client/sdk/pager.cpp', '../src/client/sdk/discovery.cpp',
     '../src/client/sdk/router.cpp', '../src/client/sdk/routing_table.cpp', '../src/client/sdk/cluster_identity.cpp'),
   link_whole: [runtime_url, net_client], dependencies: [base, curl, json, threads],
-  override_options: light_optimization + no_unity.get('ouro-client', []),
+  # Cold in `ouro`, but on the request path of its users' programs.
+  override_options: (get_option('optimization') in ['2', '3'] ? ['optimization=1'] : []) + no_unity.get('ouro-client', []),
   build_by_default: installs, install: installs, install_tag: 'devel')
 ouro_client_dep = declare_dependency(link_with: client_library, include_directories: [public, here],
   dependencies: [boost, threads])

@@ -42,7 +42,9 @@ net_units = {
 
 net_libraries = [net_client, net_disk]  # from include/meson.build
 foreach name, sources : net_units
-  net_libraries += static_library(name, sources, dependencies: [runtime, libssl, libcrypto],
+  net_libraries += static_library(name, sources, dependencies: [precompiled['hot'], runtime, libssl, libcrypto],
     override_options: no_unity.get(name, []))
+  hot_libraries += net_libraries[-1]
 endforeach
+hot_libraries += net_disk
 net = declare_dependency(link_with: net_libraries, dependencies: runtime)

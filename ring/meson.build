@@ -15,6 +15,6 @@ ring_sources = files(
   'preference_table.cpp',
   'ring.cpp',
   'token.cpp')
-ring = declare_dependency(
-  link_with: static_library('ring', ring_sources, dependencies: base, override_options: no_unity.get('ring', [])),
-  dependencies: base)
+ring_library = static_library('ring', ring_sources, dependencies: base, override_options: no_unity.get('ring', []))
+hot_libraries += ring_library
+ring = declare_dependency(link_with: ring_library, dependencies: base)

@@ -196,31 +196,18 @@ def test_problems(root: pathlib.Path):
                 yield f"{path.relative_to(root)}: may not include {header}"
 
 
-def calls(text: str, function: str):
-    """The texts between the parentheses of each call of a Meson function."""
-    for match in re.finditer(rf"\b{function}\s*\(", text):
-        depth, at = 1, match.end()
-        while depth and at < len(text):
-            depth += {"(": 1, ")": -1}.get(text[at], 0)
-            at += 1
-        yield text[:match.start()], text[match.end():at - 1]
-
-
 def link_problems(root: pathlib.Path):
     """A layer's library may link only libraries of layers it may include."""
-    builds = [root / name / "meson.build" for name in LAYERS] + [root / "src" / "meson.build"]
-    for build in filter(pathlib.Path.exists, builds):
-        text = re.sub(r"#.*", "", build.read_text())
-        for before, inside in calls(text, "declare_dependency"):
-            variable = re.search(r"(\w+)\s*=\s*$", before)
-            layer = LINKED.get(variable.group(1)) if variable else None
-            if layer is None:
-                continue
-            for listed in re.findall(r"dependencies\s*:\s*(\[[^\]]*\]|\w+)", inside):
-                for name in re.findall(r"\w+", listed):
-                    linked = LINKED.get(name)
-                    if linked and linked != layer and linked not in LAYERS[layer].below:
-                        yield f"{build.relative_to(root)}: {layer} may not link {linked}"
+    for layer in LINKED.values():
+        build = root / layer / "meson.build"
+        if not build.exists():
+            continue
+        text = re.sub(r"#.*|(?<=\w)\[[^\]]*\]", "", build.read_text())  # without comments and subscripts
+        for listed in re.findall(r"dependencies\s*:\s*(\[[^\]]*\]|\w+)", text):
+            for name in re.findall(r"\w+", listed):
+                linked = LINKED.get(name)
+                if linked and linked != layer and linked not in LAYERS[layer].below:
+                    yield f"{build.relative_to(root)}: {layer} may not link {linked}"
 
 
 def table_problems():

@@ -5,5 +5,5 @@ sim = declare_dependency(
     'machine.cpp', 'nemesis.cpp', 'network.cpp', 'network_faults.cpp', 'scheduler.cpp',
     'sim_frame.cpp', 'sim_introduction.cpp', 'sim_lane.cpp', 'sim_peers.cpp', 'sim_server.cpp',
     'sim_world.cpp', 'clock_faults.cpp', 'run.cpp',
-    dependencies: runtime, override_options: no_unity.get('sim', [])),
+    dependencies: [precompiled['hot'], runtime], override_options: no_unity.get('sim', [])),
   dependencies: runtime)

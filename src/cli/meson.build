@@ -1,26 +1,16 @@
 subdir('interchange')
 
-cli_units = {
-  'cli_core': files(
-    'arguments.cpp',
-    'command_line.cpp',
-    'connection.cpp',
-    'process.cpp',
-    'report.cpp',
-    'tar.cpp',
-    'terminal_text.cpp',
-    # Apart from their folder, where a file-local name clashes.
-    'commands/buckets.cpp',
-    'commands/cluster_commands.cpp',
-    'commands/cluster_lost.cpp',
-    'commands/autopilot_commands.cpp',
-    'commands/index_commands.cpp',
-    'commands/query_command.cpp',
-    'commands/region_recovery.cpp',
-    'commands/risks.cpp',
-    'commands/cluster_report.cpp',
-    'commands/engine_commands.cpp',
+# A source may be apart from its folder because a file-local name clashes there.
+cli_hot = {
+  'cli_transfer': files(
+    'commands/export_command.cpp',
+    'interchange/batch_client.cpp',
+    'interchange/importer.cpp',
+    'response_parser.cpp',
   ),
+}
+
+cli_cold = {
   'cli_commands': files(
     'commands/access_commands.cpp',
     'commands/access_report.cpp',
@@ -39,7 +29,6 @@ cli_units = {
     'commands/engine_dump.cpp',
     'commands/engine_repair.cpp',
     'commands/engine_report.cpp',
-    'commands/export_command.cpp',
     'commands/import_command.cpp',
     'commands/key_commands.cpp',
     'commands/log_lines.cpp',
@@ -62,8 +51,36 @@ cli_units = {
     'commands/usage_report.cpp',
     'commands/type_hints.cpp',
     'commands/used_buckets.cpp',
-    # Apart from their folder, where a file-local name clashes.
     'demo/demo_control.cpp',
+  ),
+  'cli_core': files(
+    'arguments.cpp',
+    'command_line.cpp',
+    'connection.cpp',
+    'process.cpp',
+    'report.cpp',
+    'tar.cpp',
+    'terminal_text.cpp',
+    'commands/buckets.cpp',
+    'commands/cluster_commands.cpp',
+    'commands/cluster_lost.cpp',
+    'commands/autopilot_commands.cpp',
+    'commands/index_commands.cpp',
+    'commands/query_command.cpp',
+    'commands/region_recovery.cpp',
+    'commands/risks.cpp',
+    'commands/cluster_report.cpp',
+    'commands/engine_commands.cpp',
+    'tables/checkpoint.cpp',
+    'tables/export_folder.cpp',
+    'tables/export_format.cpp',
+    'tables/lambda_event.cpp',
+    'tables/shard_delivery.cpp',
+    'tables/stream_delivery.cpp',
+    'tables/table_client.cpp',
+    'tables/table_export.cpp',
+    'tables/table_import.cpp',
+    'tables/trigger_command.cpp',
   ),
   'cli_tools': files(
     'backup/backup_commands.cpp',
@@ -79,15 +96,11 @@ cli_units = {
     'demo/demo_security.cpp',
     'demo/link_proxy.cpp',
     'demo/supervisor.cpp',
-    'interchange/batch_client.cpp',
     'interchange/files.cpp',
-    'interchange/importer.cpp',
     'lock/descendants.cpp',
     'lock/launcher.cpp',
     'lock/locked_run.cpp',
     'lock/process_group.cpp',
-    'response_parser.cpp',
-    # Apart from their folder, where a file-local name clashes.
     'progress.cpp',
     'commands/delete_prefix.cpp',
     'commands/inspection.cpp',
@@ -97,24 +110,15 @@ cli_units = {
     'commands/watch.cpp',
     'commands/watch_failover.cpp',
   ),
-  'cli_tables': files(
-    'tables/checkpoint.cpp',
-    'tables/export_folder.cpp',
-    'tables/export_format.cpp',
-    'tables/lambda_event.cpp',
-    'tables/shard_delivery.cpp',
-    'tables/stream_delivery.cpp',
-    'tables/table_client.cpp',
-    'tables/table_export.cpp',
-    'tables/table_import.cpp',
-    'tables/trigger_command.cpp',
-  ),
 }
 
 cli_libraries = []
-foreach name, sources : cli_units
-  cli_libraries += static_library(name, sources,
-    dependencies: [server, backup, client, net, import_formats, json, cli11, fmt, libcrypto, zlib],
-    override_options: light_optimization + no_unity.get(name, large_units))
+foreach tier, units : {'hot': cli_hot, 'cold': cli_cold}
+  foreach name, sources : units
+    cli_libraries += static_library(name, sources,
+      dependencies: [precompiled[tier], server, backup, client, net, import_formats, json, cli11, fmt, libcrypto, zlib],
+      override_options: tier_options[tier] + no_unity.get(name, large_units))
+    hot_libraries += tier == 'hot' ? [cli_libraries[-1]] : []
+  endforeach
 endforeach
 cli = declare_dependency(link_with: cli_libraries, dependencies: [server, backup, client, net, import_formats])

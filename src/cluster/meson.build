@@ -1,4 +1,4 @@
-cluster_units = {
+cluster_hot = {
   'cluster_view': files(
     'connectivity.cpp',
     'liveness.cpp',
@@ -25,6 +25,9 @@ cluster_units = {
     'state/tables.cpp',
     'state/view.cpp',
   ),
+}
+
+cluster_cold = {
   'cluster_control': files(
     'cluster_wire.cpp',
     'departures.cpp',
@@ -96,8 +99,12 @@ cluster_units = {
 }
 
 cluster_libraries = []
-foreach name, sources : cluster_units
-  cluster_libraries += static_library(name, sources, dependencies: [raft, ring, engine, runtime],
-    override_options: (name == 'cluster_view' ? [] : light_optimization) + no_unity.get(name, []))
+foreach tier, units : {'hot': cluster_hot, 'cold': cluster_cold}
+  foreach name, sources : units
+    cluster_libraries += static_library(name, sources,
+      dependencies: [precompiled[tier], raft, ring, engine, runtime],
+      override_options: tier_options[tier] + no_unity.get(name, []))
+    hot_libraries += tier == 'hot' ? [cluster_libraries[-1]] : []
+  endforeach
 endforeach
 cluster = declare_dependency(link_with: cluster_libraries, dependencies: [raft, ring, engine, runtime])

@@ -20,6 +20,7 @@ dynamodb_sources = files(
   'wire.cpp',
 )
 
-dynamodb_library = static_library('dynamodb', dynamodb_sources, dependencies: [cluster, kv, fmt],
+dynamodb_library = static_library('dynamodb', dynamodb_sources, dependencies: [precompiled['hot'], cluster, kv, fmt],
   override_options: no_unity.get('dynamodb', []))
+hot_libraries += dynamodb_library
 dynamodb = declare_dependency(link_with: dynamodb_library, dependencies: [cluster, kv])

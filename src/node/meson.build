@@ -1,9 +1,12 @@
-node_units = {
+node_hot = {
   'node_requests': files(
     'clock_monitor.cpp',
     'dispatcher.cpp',
     'loop_services.cpp',
   ),
+}
+
+node_cold = {
   'node_control': files(
     'administration.cpp',
     'clock_log.cpp',
@@ -65,8 +68,12 @@ node_units = {
 }
 
 node_libraries = []
-foreach name, sources : node_units
-  node_libraries += static_library(name, sources, dependencies: [api, kv, cluster, json, spdlog],
-    override_options: (name == 'node_requests' ? [] : light_optimization) + no_unity.get(name, []))
+foreach tier, units : {'hot': node_hot, 'cold': node_cold}
+  foreach name, sources : units
+    node_libraries += static_library(name, sources,
+      dependencies: [precompiled[tier], api, kv, cluster, json, spdlog],
+      override_options: tier_options[tier] + no_unity.get(name, []))
+    hot_libraries += tier == 'hot' ? [node_libraries[-1]] : []
+  endforeach
 endforeach
 node = declare_dependency(link_with: node_libraries, dependencies: [api, kv, cluster])

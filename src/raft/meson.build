@@ -18,7 +18,7 @@ raft_sources = files(
   'wire.cpp',
 )
 
-raft = declare_dependency(
-  link_with: static_library('raft', raft_sources, dependencies: [engine, runtime],
-    override_options: no_unity.get('raft', [])),
-  dependencies: [engine, runtime])
+raft_library = static_library('raft', raft_sources, dependencies: [precompiled['hot'], engine, runtime],
+  override_options: no_unity.get('raft', []))
+hot_libraries += raft_library
+raft = declare_dependency(link_with: raft_library, dependencies: [engine, runtime])

@@ -26,7 +26,7 @@ server = declare_dependency(
     'tls/security_directory.cpp',
     'tls/tls_service.cpp',
     'tls/tls_settings.cpp',
-    dependencies: [node, client, net, allocator, json, toml, fmt, spdlog],
+    dependencies: [precompiled['cold'], node, client, net, allocator, json, toml, fmt, spdlog],
     cpp_args: allocator.found() ? '-DOURO_TCMALLOC' : [],
-    override_options: light_optimization + no_unity.get('server', [])),
+    override_options: tier_options['cold'] + no_unity.get('server', [])),
   dependencies: [node, client, net])

@@ -1,6 +1,6 @@
 # The history checkers, and the workloads that feed them from the simulator and from real processes.
 history_checkers = static_library('history_checkers', 'linearizability.cpp', 'serializability.cpp',
-  include_directories: here, override_options: light_optimization)
+  include_directories: here, override_options: tier_options['cold'])
 
 campaign = declare_dependency(
   link_with: static_library('campaign', 'append_workload.cpp', 'bank_workload.cpp', 'campaign.cpp',
@@ -10,8 +10,8 @@ campaign = declare_dependency(
     'stream_mirror.cpp',
     'sdk_client.cpp', 'table_counter_workload.cpp', 'table_index_workload.cpp', 'table_lifecycle_workload.cpp',
     'feed_mirror.cpp', 'page_workload.cpp', 'unique_workload.cpp', 'watch_workload.cpp',
-    link_with: history_checkers, include_directories: here, dependencies: [runtime, json],
-    override_options: ['optimization=0']),
+    link_with: history_checkers, include_directories: here, dependencies: [precompiled['cold'], runtime, json],
+    override_options: tier_options['cold']),
   dependencies: runtime)
 
 suites += {'consistency': [files('linearizability_test.cpp', 'serializability_test.cpp'),

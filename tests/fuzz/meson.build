@@ -25,7 +25,8 @@ fuzz_layers = [engine, sim, net, json, api, import_formats, cluster, strong, bac
 fuzz_uses = fuzz_layers
 foreach name : fuzz_targets.keys()
   fuzz_uses += declare_dependency(link_with: static_library('fuzz_' + name, name + '_fuzz.cpp', include_directories: here,
-    dependencies: fuzz_layers, cpp_args: '-DLLVMFuzzerTestOneInput=fuzz_' + name))
+    dependencies: [precompiled['cold'], fuzz_layers], override_options: tier_options['cold'],
+    cpp_args: '-DLLVMFuzzerTestOneInput=fuzz_' + name))
 endforeach
 suites += {'fuzz': [files('engine_corpus.cpp', 'short_test.cpp'), fuzz_uses]}
 

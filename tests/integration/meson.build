@@ -138,11 +138,12 @@ core_cases = {
 }
 
 process_campaign = executable('process_campaign', 'process_campaign.cpp', include_directories: here,
-  dependencies: [campaign, net], override_options: ['optimization=0'])
+  dependencies: [precompiled['cold'], campaign, net], override_options: tier_options['cold'])
 # The engine alone, which kill_test.py kills on the real disk.
 engine_writer = executable('engine_writer', 'engine_writer.cpp', include_directories: here,
-  dependencies: [engine, net])
-routing_driver = executable('routing_driver', 'routing_driver.cpp', dependencies: ouro_client_dep)
+  dependencies: [precompiled['cold'], engine, net], override_options: tier_options['cold'])
+routing_driver = executable('routing_driver', 'routing_driver.cpp', dependencies: ouro_client_dep,
+  override_options: tier_options['cold'])
 sdk_cases = executable('sdk_cases', 'sdk_cases.cpp', 'sdk_failover_cases.cpp', 'sdk_feature_cases.cpp',
   'sdk_token_cases.cpp', 'sdk_application_cases.cpp', 'sdk_type_cases.cpp', 'sdk_connection_cases.cpp',
   'sdk_session_cases.cpp', 'sdk_routing_cases.cpp',

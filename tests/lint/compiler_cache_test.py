@@ -8,11 +8,12 @@ import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-# What configuring the libraries needs.
-PARTS = ("base", "engine", "include", "net", "runtime", "src/client")
-FILES = ("meson.build", "meson_options.txt", "scripts/packages.sh")
-CONFIGURE = 'meson setup build "${from_nothing[@]}" -Dserver=false -Doptimization=0'
-BUILD = "ninja -C build base/libbase.a"
+# What configuring needs.
+PARTS = ("api", "base", "bench", "deploy", "engine", "include", "net", "ring", "runtime", "scripts", "sim", "src",
+         "tests", "web")
+FILES = ("meson.build", "meson_options.txt")
+CONFIGURE = 'meson setup build "${from_nothing[@]}" -Doptimization=0'
+BUILD = "ninja -C build src/json/libjson.a"  # the smallest unit with a precompiled header
 
 
 class CompilerCache(unittest.TestCase):
@@ -24,9 +25,8 @@ class CompilerCache(unittest.TestCase):
 
     def clone(self, name):
         clone = self.scratch / name
-        (clone / "scripts").mkdir(parents=True)
         for part in PARTS:
-            shutil.copytree(ROOT / part, clone / part)
+            shutil.copytree(ROOT / part, clone / part, ignore=shutil.ignore_patterns("golden", "node_modules"))
         for file in FILES:
             shutil.copy(ROOT / file, clone / file)
         return clone
@@ -35,23 +35,31 @@ class CompilerCache(unittest.TestCase):
         return subprocess.run(["bash", "-ec", f". scripts/packages.sh; {script}"], cwd=clone, env=self.environment,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
 
-    def misses(self, clone):
-        """Builds in `clone`, and returns how many units were compiled."""
+    def hits_and_misses(self, clone):
+        """Builds in `clone`, and returns how many units came from the cache and how many were compiled."""
         done = self.shell(clone, f"{CONFIGURE}; ccache --zero-stats; {BUILD}; ccache --print-stats")
         self.assertEqual(done.returncode, 0, done.stdout)
-        return int(done.stdout.split("\ncache_miss\t")[1].split()[0])
+        direct, preprocessed, missed = (int(done.stdout.split(f"\n{name}\t")[1].split()[0])
+                                        for name in ("direct_cache_hit", "preprocessed_cache_hit", "cache_miss"))
+        return direct + preprocessed, missed
 
-    def test_a_second_clone_compiles_nothing_until_it_changes(self):
+    def test_a_second_clone_compiles_no_unit_until_it_changes(self):
         first, second = self.clone("first"), self.clone("another/folder")
         for clone in first, second:
-            with (clone / "base/check.cpp").open("a") as source:
+            with (clone / "src/json/json_value.cpp").open("a") as source:
                 source.write("const char* source_path() { return __FILE__; }\n")
-        self.assertEqual(self.misses(first), 2)  # base, and its AVX2 hash
-        self.assertEqual(self.misses(second), 0)
+        self.assertEqual(self.hits_and_misses(first), (0, 1))
+        self.assertEqual(self.hits_and_misses(second), (1, 0))
 
         # The dependency file comes from the cache too, and must name the second clone's sources.
-        (second / "base/hash.cpp").write_text("#error changed in the second clone\n")
+        source = second / "src/json/json_tree.cpp"
+        source.write_text("#error changed in the second clone\n")
         self.assertIn("changed in the second clone", self.shell(second, BUILD).stdout)
+
+        # A new macro leaves the preprocessed text of the precompiled header as it is.
+        with (first / "base/check.hpp").open("a") as header:
+            header.write("#define source_path() 1 changed_in_a_precompiled_header\n")
+        self.assertIn("changed_in_a_precompiled_header", self.shell(first, BUILD).stdout)
 
 
 if __name__ == "__main__":

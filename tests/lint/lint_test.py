@@ -180,6 +180,8 @@ class Layers(Lint):
         self.accepts(check_layers, {"ring/meson.build": build.format("boost")})
         self.rejects(check_layers, {"ring/meson.build": build.format("engine")},
                      "ring may not link engine")
+        library = "library = static_library('ring', dependencies: [precompiled['hot'], engine])\n"
+        self.rejects(check_layers, {"ring/meson.build": library}, "ring may not link engine")
 
     def test_tests_reach_catch_through_one_header(self):
         self.rejects(check_layers, {"tests/ring/a_test.cpp": "#include <catch2/catch.hpp>\n"}, "catch2")

@@ -6,8 +6,8 @@ sim_cluster = declare_dependency(
     'sim_encryption.cpp',
     'backup_workload.cpp', 'request_scope.cpp',
     'typed_clients.cpp', 'bucket_mirror.cpp', 'typed_history.cpp',
-    dependencies: [node, sim, catch2, spdlog],
-    override_options: light_optimization + no_unity.get('sim_cluster', [])),
+    dependencies: [precompiled['cold'], node, sim, catch2, spdlog],
+    override_options: tier_options['cold'] + no_unity.get('sim_cluster', [])),
   dependencies: [allocator, node, sim, client])
 
 # Clients of the random runs that check the order of writes, and availability during a fault.
@@ -16,16 +16,16 @@ sim_clients = declare_dependency(
     'index_audit.cpp', 'query_clients.cpp', 'query_oracle.cpp', 'quota_clients.cpp',
     'region_audit.cpp', 'region_disasters.cpp', 'region_operator.cpp', 'region_stage.cpp',
     'sequential_clients.cpp', 'sim_transport.cpp', 'strong_phases.cpp', 'waiting_clients.cpp', 'watch_audit.cpp',
-    dependencies: [sim_cluster, catch2, json],
-    override_options: light_optimization + no_unity.get('sim_clients', [])),
+    dependencies: [precompiled['cold'], sim_cluster, catch2, json],
+    override_options: tier_options['cold'] + no_unity.get('sim_clients', [])),
   dependencies: sim_cluster)
 
 # Random runs of eventual buckets, strong buckets and regions, shared with the suite smoke.
 random_runs = declare_dependency(
   link_whole: static_library('random_runs', 'cluster_sim_test.cpp', 'consistency_sim_test.cpp', 'region_sim_test.cpp',
     'access_workload.cpp', 'dead_member.cpp', 'keyed_world.cpp', 'operator.cpp', 'security_workload.cpp',
-    dependencies: [sim_clients, campaign, backup, catch2, json],
-    override_options: light_optimization + no_unity.get('random_runs', [])),
+    dependencies: [precompiled['cold'], sim_clients, campaign, backup, catch2, json],
+    override_options: tier_options['cold'] + no_unity.get('random_runs', [])),
   dependencies: [sim_cluster, sim_clients, campaign, backup])
 
 suites += {'node': [

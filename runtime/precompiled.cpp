@@ -1,0 +1,31 @@
+// The contents of the precompiled headers, which the units of src/ and the tests begin with. Every
+// unit is compiled again if one of these changes, so a header that changes often stays out. So does
+// one that few units need: its templates would be instantiated in all of them.
+#include "base/check.hpp"
+#include "base/function.hpp"
+#include "base/result.hpp"
+#include "base/shared_bytes.hpp"
+#include "runtime/clock.hpp"
+#include "runtime/coroutine.hpp"
+#include "runtime/nursery.hpp"
+#include "runtime/peers.hpp"
+#include "runtime/reply.hpp"
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <charconv>
+#include <chrono>
+#include <cmath>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <numeric>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <variant>
+#include <vector>

@@ -88,6 +88,41 @@ TEST_CASE("a follower takes a new base if a store lets a late write replace its 
   CHECK(world.restored(latest_time) == world.live.contents());
 }
 
+TEST_CASE("a follower takes a new base if objects return whose numbers were used again") {
+  for (const bool overwrites : {false, true}) {
+    CAPTURE(overwrites);
+    FollowWorld world;
+    change_and_step(world, 8);
+    std::map<std::string, MemoryStore::Object> hidden;
+    while (hidden.size() < 7)
+      hidden.insert(world.store.objects.extract(world.store.names("log/").back()));
+    world.restart();
+    change_and_step(world, overwrites ? 9 : 2);
+    if (overwrites) world.store.objects.swap(hidden);
+    world.store.objects.merge(hidden);
+    world.restart();
+    change_and_step(world, 8);
+    CHECK(world.environment.notices.find("different logs") != std::string::npos);
+    CHECK(world.store.names("manifests/").size() == 2);
+    CHECK(world.restored(latest_time) == world.live.contents());
+  }
+}
+
+TEST_CASE("a backup fails if a chunk was written while its share was unmounted, and resumes") {
+  BackupWorld world;
+  std::map<std::string, MemoryStore::Object> hidden;
+  int swaps = 0;
+  world.environment.fault = [&](const std::string& step) {
+    if (step.find("put chunks/") != std::string::npos && ++swaps <= 2)
+      world.store.objects.swap(hidden);
+    return Status();
+  };
+  REQUIRE_FALSE(world.create().has_value());
+  CHECK(world.store.names("manifests/").empty());
+  REQUIRE(world.create(true).has_value());
+  CHECK(world.problems().empty());
+}
+
 TEST_CASE("a share that was unmounted for a while has every time, without a new base") {
   FollowWorld world;
   std::map<std::string, MemoryStore::Object> hidden;

@@ -10,7 +10,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <bit>
 #include <iterator>
 #include <mutex>
 #include <utility>
@@ -24,6 +23,8 @@ constexpr std::size_t followed_buckets_max = 1000;
 constexpr Duration follower_report_interval = std::chrono::minutes(1);
 /// The whole log is listed once in so many intervals, to notice missing objects.
 constexpr int intervals_per_log_check = 360;
+/// So many objects are reread in an interval, to notice replaced ones.
+constexpr int chain_checks_per_interval = 4;
 /// How long a base and the log before it must be missing until they count as pruned.
 constexpr Duration pruned_base_grace = std::chrono::hours(1);
 
@@ -105,16 +106,12 @@ Result<bool> Follower::poll() {
 Status Follower::flush() {
   if (!dirty_) return {};
   // A second call must write the same bytes, because the first may have succeeded after all.
-  if (sealed_.empty()) {
-    if (Status checked = check_first_object(); !checked) return checked;
-    sealed_ = seal_log_object(next_, repository_.active_key(), environment_);
-  }
+  if (sealed_.empty()) sealed_ = seal_log_object(next_, repository_.active_key(), environment_);
   Status written = repository_.put_once(log_object_name(next_.founding, next_.sequence), sealed_);
   if (!written && written.error().code == ErrorCode::exists)
     return Error{ErrorCode::stale_epoch, written.error().message};
   if (!written) return written;
   next_.hash = sha256(std::exchange(sealed_, {}));
-  if (next_.sequence == first_) first_hash_ = next_.hash;
   begin_successor(next_);
   buffered_ = 0;
   dirty_ = false;
@@ -124,22 +121,37 @@ Status Follower::flush() {
   return {};
 }
 
-// Without conditional writes, a delayed write of the previous follower can replace the first object
-// of this one. That becomes less likely with time, so the pauses between checks double.
-Status Follower::check_first_object() {
-  if (!std::has_single_bit(next_.sequence - first_)) return {};
-  const std::string first = log_object_name(next_.founding, first_);
-  const Result<std::string> stored = repository_.get(first);
-  if (!stored) return is_unusable(stored.error()) ? Status() : stored.error();
-  if (sha256(*stored) == first_hash_) return {};
-  if (Status locked = repository_.lock().try_confirm(); !locked) return locked;
-  first_hash_ = sha256(*stored);
-  environment_.notify("warning: " + first +
-                      " was replaced, so the times from there to the next base backup are lost");
-  for (auto& [name, log] : next_.buckets)
-    for (LogInterval& interval : log.intervals)
-      if (interval.first <= first_) interval.open = false;
+// Objects of an earlier follower can break the chain: a delayed write, or objects that were missing
+// at a start and whose numbers were used again. Each pass goes from the head back to the newest
+// bases. A break becomes less likely with time, so the distances between passes double.
+Status Follower::check_chain() {
+  if (next_.sequence >= next_pass_) {
+    next_pass_ = 2 * next_.sequence - first_;
+    unchecked_ = next_.sequence - 1;
+    expected_hash_ = next_.predecessor;
+  }
+  for (int i = 0; i < chain_checks_per_interval && is_needed(unchecked_); ++i, --unchecked_) {
+    const Result<LogObject> object = repository_.read_log_object(next_.founding, unchecked_);
+    if (!object && !is_unusable(object.error())) return object.error();
+    const Sha256Digest expected =
+        std::exchange(expected_hash_, object ? object->predecessor : Sha256Digest{});
+    if (!object || expected == Sha256Digest{} || expected == object->hash) continue;
+    if (Status locked = repository_.lock().confirm(); !locked) return locked;
+    environment_.notify("warning: two runs wrote different logs, so the times from " +
+                        log_object_name(next_.founding, unchecked_) +
+                        " to the next base backup are lost");
+    for (auto& [name, log] : next_.buckets)
+      for (LogInterval& interval : log.intervals)
+        if (interval.first <= unchecked_) interval.open = false;
+  }
   return {};
+}
+
+bool Follower::is_needed(std::uint64_t sequence) const {
+  return std::ranges::any_of(next_.buckets, [&](const auto& entry) {
+    const std::vector<LogInterval> growing = growing_intervals(entry.second);
+    return !growing.empty() && growing.back().first <= sequence;
+  });
 }
 
 bool Follower::is_intact(const LogInterval& interval) const {
@@ -216,6 +228,7 @@ Status Follower::check_destination() {
     if (Status locked = repository_.lock().confirm(); !locked) return locked;
     note_log((*logs)[next_.founding]);
   }
+  if (Status checked = check_chain(); !checked) return checked;
   // If the end of the log is missing, the next backup is a base only if it finds a newer object.
   if (had_bases && wanted_base() != 0) dirty_ = urgent_ = true;
   return {};

@@ -73,7 +73,9 @@ class Follower {
   WallTime unrestorable_since(const BucketLog& log) const;
   Status check_destination();
   void note_log(const std::vector<std::uint64_t>& present);
-  Status check_first_object();
+  Status check_chain();
+  /// Whether a restore of some bucket to its latest time reads this object.
+  bool is_needed(std::uint64_t sequence) const;
   Status find_bases(const std::vector<std::string>& ids);
   Status examine_backup(const std::string& id);
   Result<bool> read_buckets();
@@ -96,11 +98,13 @@ class Follower {
   std::map<std::string, Duration> pruned_at_;  // when each base first appeared to be pruned
   std::uint64_t missing_ = 0;                  // the newest object that the log lacks
   std::uint64_t first_ = 0;                    // the first object of this follower
-  Sha256Digest first_hash_{};
-  std::string sealed_;        // `next_`, once a write of it has begun
-  std::size_t buffered_ = 0;  // bytes in `next_`
-  bool dirty_ = false;        // `next_` differs from its predecessor
-  bool urgent_ = false;       // it is written at the end of this poll
+  std::uint64_t next_pass_ = 0;                // the object at which check_chain() starts again
+  std::uint64_t unchecked_ = 0;                // the object that it reads next
+  Sha256Digest expected_hash_{};               // of that object; zeros if unknown
+  std::string sealed_;                         // `next_`, once a write of it has begun
+  std::size_t buffered_ = 0;                   // bytes in `next_`
+  bool dirty_ = false;                         // `next_` differs from its predecessor
+  bool urgent_ = false;                        // it is written at the end of this poll
   Duration flush_at_{}, search_at_{}, report_at_{}, listed_at_{};
   std::string cluster_warning_, limit_warning_, report_warning_;
 };

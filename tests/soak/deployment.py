@@ -29,6 +29,7 @@ class Deployment(contextlib.ExitStack):
         self.root, self.report, self.options = root, report, options
         self.regions = sorted(set(regions.values()))
         self.security, self.ca_file = root / "security", str(root / "security/ca.crt")
+        self.follower_destination = root / "continuous"
         self.security_mutex = threading.RLock()
         self.strong_placement = ["regions=eu:3,us:2", "home=eu"] if len(self.regions) > 1 else []
         self.outages, self.conversions, self.skews, self.credentials, self.clients = [], [], [], {}, {}

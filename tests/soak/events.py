@@ -5,13 +5,16 @@ redundancy has returned. No event helps the cluster to heal."""
 import contextlib
 import random
 import shutil
+import tempfile
 import time
+from collections.abc import Callable
 
 import checks
 import healing
 import network
-from deployment import LINK
-from schedule import HOME, REMOTE
+from deployment import LINK, Deployment
+from harness import tool
+from schedule import HOME, REMOTE, Event
 
 DOWN = "node_down|node_silent"
 REPAIRING = ("storage_corrupt", "storage_rebuilding", "shard_forgot", "shard_incomplete", "shard_value_corrupt")
@@ -108,6 +111,25 @@ def late_volume(cluster, event, machine):
         cluster.expect("the node exits after the mount", lambda: ["it runs"] * (machine.process is covered))
         cluster.wait_ready(machine)
     return reboot_normally
+
+
+def replaced_destination(cluster: Deployment, event: Event) -> Callable[[], None]:
+    """The follower's share is away until a base backup has gone to the empty directory in its place."""
+    destination = cluster.follower_destination
+
+    def follow_advice() -> None:
+        # Doctor's other remedy, a new backup on the share, would shorten the log that the final restores replay.
+        for finding in cluster.doctor():
+            if "was found empty" in finding["what"]:
+                command = finding["what"].partition(" with ouro ")[2]
+                cluster.report.say(f"doctor reports the empty destination, so the operator runs: ouro {command}")
+                cluster.insist(*command.split())
+
+    tool("mount", "--bind", tempfile.mkdtemp(prefix="mount-point-", dir=cluster.root), destination)
+    time.sleep(event.seconds)
+    cluster.expect("the follower takes a base", lambda: [] if any(destination.glob("manifests/*")) else ["it has none"])
+    tool("umount", "--lazy", destination)
+    return follow_advice
 
 
 def slow_disk(cluster, event, machine):

@@ -16,7 +16,7 @@ class Follower:
 
     def __init__(self, cluster, applications, key_file):
         self.cluster, self.applications, self.report = cluster, applications, cluster.report
-        self.destination = [cluster.root / "continuous", "--key-file", key_file]
+        self.destination = [cluster.follower_destination, "--key-file", key_file]
         self.wall_offset = time.time() - time.monotonic()
         self.service = Service(cluster, "follower", cluster.add_service_user("follower", "backup"),
                                "backup", "follow", *self.destination, "--interval", "5s", "--lock-ttl", "15")

@@ -8,11 +8,13 @@ TABLE_SHARDS = (2, 4, 8)  # in each third of a run
 DESTRUCTIVE = ("death", "wiped_volume", "late_volume", "flipped_bit")
 RESIZING = ("grow", "shrink")
 DOUBLE = ("two_deaths", "death_beside_cache", "two_bad_values", "bad_value_and_death")
-UNTARGETED = ("key_rotation", "full_quota", "heavy_tenant", "region_cut", "two_bad_values", "bad_value_and_death")
+UNTARGETED = ("key_rotation", "full_quota", "heavy_tenant", "region_cut", "two_bad_values", "bad_value_and_death",
+              "replaced_destination")
 # The remote region has only as many nodes as replicas, so it cannot lose one. Cut off, it cannot correct a clock.
 AT_HOME = ("death", "shrink", "two_deaths", "death_beside_cache", "blocked_port", "burst", "clock_skew")
 KINDS = (*DOUBLE, *DESTRUCTIVE, *RESIZING, "key_rotation", "full_quota", "heavy_tenant", "burst", "conversion",
-         "region_cut", "slow_disk", "hung_disk", "crash_loop", "cut", "blocked_port", "clock_skew", "rolling_restart")
+         "replaced_destination", "region_cut", "slow_disk", "hung_disk", "crash_loop", "cut", "blocked_port",
+         "clock_skew", "rolling_restart")
 
 
 @dataclasses.dataclass(frozen=True)

@@ -46,6 +46,9 @@ def parse_options():
         parser.error(f"--upgrade-from: '{options.upgrade_from}' is not a program")
     if "customers" not in options.applications and any("bad_value" in kind for kind in options.events):
         parser.error("the events with bad values need the application customers")
+    followed = any(applications.ALL[name].restorable for name in options.applications)
+    if "replaced_destination" in options.events and not followed:
+        parser.error("the event replaced_destination needs an application with a continuous backup, such as bank")
     return options
 
 

@@ -18,8 +18,8 @@ beforeAll(async () => {
   return () => secure.stop();
 });
 
-async function run(program: string): Promise<string> {
-  const args = ['--no-experimental-require-module', '-e', `(async () => { ${program} })()`];
+async function run(program: string, ...flags: string[]): Promise<string> {
+  const args = [...flags, '--no-experimental-require-module', '-e', `(async () => { ${program} })()`];
   return (await promisify(execFile)(process.execPath, args, { timeout: 100_000 })).stdout;
 }
 
@@ -52,12 +52,32 @@ test.each(Object.entries(INTERCEPTORS))('requests reach only the verified node b
   }
 });
 
-test('a connection is reused under fake timers', async () => {
+test('without WebAssembly, requests reach the verified node or are not sent', async () => {
+  const strayRequests: unknown[] = [];
+  const other = await serve((request, response) => {
+    strayRequests.push(request.url);
+    response.end();
+  });
+  const output = await run(
+    `const other = '${other}', { Client } = require('ouro-client');
+    const bucket = new Client('${secure.nodes[0]}', ${JSON.stringify(credentials)}).bucket('jitless');
+    await bucket.put('k', 'v'.repeat(100000));
+    console.log((await bucket.get('k')).text().length);
+    ${INTERCEPTORS['global-agent']}
+    await bucket.get('k', { timeoutMs: 1000 }).catch(() => console.log('rejected'));
+    process.exit();`,
+    '--jitless',
+  );
+  expect([output, strayRequests]).toEqual(['100000\nrejected\n', []]);
+});
+
+test.each(['', `require('ouro-client');`])('a connection is reused under fake timers after %j', async (preload) => {
   const output = await run(`
-    const { Client } = require('ouro-client');
-    const bucket = new Client('${nodes[0]}', { discover: false }).bucket('lww');
+    ${preload}
     const keepAlive = setInterval(() => {}, 1000);
     require('node:test').mock.timers.enable({ apis: ['setImmediate', 'setTimeout'] });
+    const { Client } = require('ouro-client');
+    const bucket = new Client('${nodes[0]}', { discover: false }).bucket('lww');
     for (let i = 0; i < 2; i++) console.log(String((await bucket.get('absent')).value));
     clearInterval(keepAlive);`);
   expect(output).toBe('undefined\nundefined\n');

@@ -4,7 +4,8 @@ import { createGunzip, type Gunzip } from 'node:zlib';
 import { BODY_BYTES_MAX } from '../transport/exchange.js';
 import type { Connection, OnData, ResponseHead, ResponseHeaders } from '../transport/platform.js';
 import type { Message } from '../transport/request.js';
-import { HttpClient } from './undici.js';
+import { fallbackClientOn, type HttpClient } from './fallback-client.js';
+import { UndiciClient } from './undici.js';
 
 const HEAD_BYTES_MAX = 256 << 10;
 /** What a node announces; many proxies close after 60 seconds. */
@@ -42,8 +43,9 @@ function idleLimitMs(headers: ResponseHeaders): number {
 const closedError = () => new Error('the connection was closed');
 
 /** Speaks HTTP on this socket only. Another one would not be verified. */
-function httpClientOn(socket: Socket, connected: Promise<void>, origin: string): HttpClient {
-  return new HttpClient(origin, {
+function httpClientOn(socket: Socket, connected: Promise<void>, url: URL): HttpClient {
+  if (!UndiciClient) return fallbackClientOn(socket, url, HEAD_BYTES_MAX);
+  return new UndiciClient(url.origin, {
     connect: (_, done) =>
       void connected.then(() => (socket.destroyed ? done(closedError(), null) : done(null, socket))),
     maxHeaderSize: HEAD_BYTES_MAX,
@@ -89,7 +91,7 @@ export class SocketConnection implements Connection {
         resolve();
       });
     });
-    this.#http = httpClientOn(this.#socket, connected, url.origin);
+    this.#http = httpClientOn(this.#socket, connected, url);
     // The attempt's timer keeps the process alive.
     this.#socket.setNoDelay().unref();
     // undici sees no failure before it has the socket, and replaces a TLS alert by the end of the stream.

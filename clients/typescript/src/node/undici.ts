@@ -2,10 +2,22 @@
 // loading it sets the dispatcher of the application's fetch.
 
 import type { Client } from 'undici';
-// @ts-expect-error Only the main module has type declarations.
-import UntypedClient from 'undici/lib/dispatcher/client.js';
 
-/** @internal */
-export type HttpClient = Pick<Client, 'dispatch'>;
-/** @internal */
-export const HttpClient: new (origin: string, options: Client.Options) => HttpClient = UntypedClient;
+/** `--jitless` removes WebAssembly, and `ulimit -v` can deny the 10 GiB of address space that a memory reserves. */
+function canRunWebAssembly(): boolean {
+  try {
+    new WebAssembly.Memory({ initial: 1 });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Undefined if its parser cannot run, because loading undici would then end the process.
+ * @internal
+ */
+export const UndiciClient = canRunWebAssembly()
+  ? // eslint-disable-next-line @typescript-eslint/no-require-imports
+    (require('undici/lib/dispatcher/client.js') as typeof Client)
+  : undefined;

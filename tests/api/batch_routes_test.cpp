@@ -147,9 +147,7 @@ class Backwards final : public kv::Batcher {
 TEST_CASE("operations of one key are carried out in their order") {
   Bench bench;
   Backwards backwards;
-  Handler handler{Services{bench.coordinator, backwards, bench.lister, bench.watcher,
-                           bench.metadata, bench.administration, bench.peers, bench.clock,
-                           bench.random, NodeId(1), [] { return std::vector<std::string>(); }}};
+  Handler handler{bench.services({.batcher = &backwards})};
   HttpRequest request;
   request.head.method = HttpMethod::post;
   request.head.target = "/v1/batch";
@@ -211,9 +209,7 @@ constexpr std::string_view some_together = R"({"ops":[
   {"op":"delete","bucket":"b","key":"gone"}]})";
 
 Json ask_together(Bench& bench, LiteralTogether& together, unsigned status = 200) {
-  Services services = bench.services();
-  services.together = &together;
-  Handler handler{std::move(services)};
+  Handler handler{bench.services({.together = &together})};
   HttpRequest request;
   request.head.method = HttpMethod::post;
   request.head.target = "/v1/batch";

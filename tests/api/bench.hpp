@@ -3,21 +3,32 @@
 #pragma once
 
 #include "api/handler.hpp"
+#include "api/http/meter.hpp"
+#include "api/http/request_recorder.hpp"
+#include "api/monitoring/vitals/observatory.hpp"
+#include "kv/flow/hot_keys.hpp"
+#include "kv/flow/slow_requests.hpp"
 #include "runtime/coroutine.hpp"
 #include "sim/clock.hpp"
 #include "sim/run.hpp"
 #include "sim/scheduler.hpp"
+#include "sim/sim_lane.hpp"
 #include "tests/api/fake_administration.hpp"
 #include "tests/api/fake_many_keys.hpp"
 #include "tests/api/fake_repair.hpp"
 #include "tests/api/fake_watcher.hpp"
+#include "tests/api/idle_services.hpp"
+#include "tests/api/refusing_service.hpp"
 #include "tests/support/fixed_metadata.hpp"
+#include "tests/support/timer_loop.hpp"
 
 #include <nlohmann/json.hpp>
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace ouro::api {
@@ -25,8 +36,18 @@ namespace ouro::api {
 using namespace std::chrono_literals;
 
 /// Answers with literals and keeps what it was asked.
-class LiteralCoordinator final : public kv::Coordinator {
+class LiteralCoordinator final : public kv::Coordinator,
+                                 public kv::EagerReader,
+                                 public kv::Together {
  public:
+  Continuation start_get(const kv::Get& request, kv::Journey& asked,
+                         kv::Outcome<kv::Found>& outcome) override {
+    if (reads_wait) return get_later(request, asked, outcome);
+    journey = asked;
+    got = request;
+    outcome = found;
+    return {};
+  }
   Task<kv::Outcome<kv::Found>> get(kv::Get request, kv::Journey* asked) override {
     journey = *asked;
     got = std::move(request);
@@ -41,13 +62,34 @@ class LiteralCoordinator final : public kv::Coordinator {
     removed = std::move(request);
     co_return written;
   }
+  Task<kv::ManyWritten> write_together(std::vector<kv::Write> writes, Instant,
+                                       TraceContext) override {
+    for (kv::Write& write : writes) {
+      if (kv::Put* const request = std::get_if<kv::Put>(&write))
+        had_put = std::move(*request);
+      else
+        removed = std::get<kv::Remove>(std::move(write));
+    }
+    co_return kv::ManyWritten(writes.size(), written);
+  }
+  Task<kv::Outcome<kv::Written>> put_record(kv::Put request) override {
+    had_put = std::move(request);
+    co_return written;
+  }
 
+  bool reads_wait = false;  ///< start_get() returns a continuation, as for a remote replica.
   kv::Outcome<kv::Found> found = kv::Found();
   kv::Outcome<kv::Written> written = kv::Written();
   std::optional<kv::Get> got;
   std::optional<kv::Put> had_put;
   std::optional<kv::Remove> removed;
   kv::Journey journey;  ///< Of the last.
+
+ private:
+  Continuation get_later(const kv::Get& request, kv::Journey& asked,
+                         kv::Outcome<kv::Found>& outcome) {
+    outcome = co_await get(request, &asked);
+  }
 };
 
 /// A network in which only node 2 answers, or all do.
@@ -100,8 +142,18 @@ class KeptSpans final : public SpanSink {
 
 inline cluster::View three_nodes() { return cluster::first_view(three_settings()); }
 
+/// A test's own fakes. The bench supplies those that are null.
+struct OwnFakes {
+  kv::Batcher* batcher = nullptr;
+  kv::Together* together = nullptr;
+  strong::Service* strong = nullptr;
+};
+
 /// Asks one handler, on a clock that is invented.
 struct Bench {
+  Bench() = default;
+  explicit Bench(kv::Door::Limits limits) : door(refused, limits) {}
+
   sim::Scheduler scheduler{1};
   sim::Life life = scheduler.new_life();
   sim::SimClock clock{scheduler, life};
@@ -119,29 +171,64 @@ struct Bench {
   std::vector<std::string> reasons;
   KeptSpans spans;
   Tracer tracer{clock, random, &spans};
+  strong::RefusingService strong_service;
+  NoShards strong_admin;
+  NoIndexes querier;
+  NoRecords backup;
+  NoFormerKeys former_keys;
+  TimerLoop loop{scheduler.executor(life), clock, &peers};
+  sim::SimLane body_lane{scheduler, life, std::make_shared<sim::LaneTiming>(), 1};
+  Nursery nursery{loop.executor(), clock};
+  NodeDocuments documents{{loop, metadata, NodeId(1), nursery}};
+  Observatory observatory{{NodeId(1), [] { return Resources(); }, 0, metadata, administration},
+                          {},
+                          loop,
+                          documents,
+                          "run"};
+  HttpCounts counts;
+  kv::Statistics statistics;
+  kv::HotKeys hot_keys;
+  kv::SlowRequests slow_requests;
+  RequestRecorder recorder{clock, statistics, hot_keys, slow_requests};
+  Counter refused;
+  kv::Door door{refused};
+  NodeUsage usage;
+  Meter meter{usage, 0, door, clock};
   Handler handler{services()};
 
-  Services services() {
-    return {coordinator,
-            batcher,
-            lister,
-            watcher,
-            metadata,
-            administration,
-            peers,
-            clock,
-            random,
-            NodeId(1),
-            [this] { return reasons; },
-            &hints,
-            &repair,
-            &forensics,
-            {},
-            {},
-            nullptr,
-            nullptr,
-            nullptr,
-            &tracer};
+  Services services(OwnFakes own = {}) {
+    return {.coordinator = coordinator,
+            .batcher = own.batcher != nullptr ? *own.batcher : batcher,
+            .lister = lister,
+            .watcher = watcher,
+            .metadata = metadata,
+            .administration = administration,
+            .peers = peers,
+            .clock = clock,
+            .random = random,
+            .self = NodeId(1),
+            .unready = [this] { return reasons; },
+            .hints = hints,
+            .repair = repair,
+            .forensics = forensics,
+            .signs = [this] { return observatory.signs(clock.now()); },
+            .documents = documents,
+            .observatory = observatory,
+            .loop = loop,
+            .tracer = tracer,
+            .counts = counts,
+            .trouble = [](const Trouble&) {},
+            .together = own.together != nullptr ? *own.together : coordinator,
+            .backup = backup,
+            .strong = own.strong != nullptr ? *own.strong : strong_service,
+            .strong_admin = strong_admin,
+            .time_state = [] { return TimeState::steady; },
+            .reader = coordinator,
+            .recorder = recorder,
+            .querier = querier,
+            .meter = meter,
+            .lane = body_lane,
+            .former_keys = former_keys};
   }
 
   /// Gives every bucket this type.

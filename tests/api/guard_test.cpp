@@ -15,7 +15,7 @@ namespace {
 
 /// A node with room for as many requests as a test says.
 struct Guarded : Bench {
-  explicit Guarded(std::size_t room) : door(refused, {.requests = room}) {}
+  explicit Guarded(std::size_t room) : Bench(kv::Door::Limits{.requests = room}) {}
 
   auto begin(std::string_view target) {
     requests.emplace_back().head.method = HttpMethod::get;
@@ -23,8 +23,6 @@ struct Guarded : Bench {
     return sim::start(scheduler, life, guard.answer(requests.back()));
   }
 
-  Counter refused;
-  kv::Door door;
   Guard guard{handler, door, clock};
   std::deque<HttpRequest> requests;
 };

@@ -22,22 +22,18 @@ HttpResponse with_status(unsigned status) {
 
 TEST_CASE("answers are counted by route and class of status, whatever the key") {
   Bench bench;
-  HttpCounts counts;
-  Services services = bench.services();
-  services.counts = &counts;
-  Handler handler(services);
   const auto answered = [&](HttpMethod method, std::string_view target, unsigned status) {
     HttpHead head;
     head.method = method;
     head.target = target;
-    handler.answered(head, with_status(status), 1ms);
+    bench.handler.answered(head, with_status(status), 1ms);
   };
   answered(HttpMethod::put, "/v1/kv/b/k/1", 201);
   answered(HttpMethod::put, "/v1/kv/b/other?w=2", 204);
   answered(HttpMethod::get, "/v1/kv/b/k", 503);
   answered(HttpMethod::get, "/nowhere", 404);
   Exposition out(MetricsFormat::prometheus);
-  write_http(out, {&counts, &counts});
+  write_http(out, {&bench.counts, &bench.counts});
   const std::string text = std::move(out).finish();
   CAPTURE(text);
   const auto has = [&text](const std::string& labels, const std::string& count) {

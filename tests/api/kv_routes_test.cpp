@@ -38,6 +38,22 @@ kv::Found found_of(std::string bytes, std::string type) {
 
 }  // namespace
 
+TEST_CASE("a read returns its outcome and counts once, whether or not it has to wait") {
+  for (const bool waits : {false, true}) {
+    CAPTURE(waits);
+    Bench bench;
+    bench.coordinator.reads_wait = waits;
+    bench.coordinator.found = found_of("hello", "text/plain");
+    CHECK(bench.ask(HttpMethod::get, "/v1/kv/b/k").body.view() == "hello");
+    CHECK(bench.coordinator.got.value().name.key == "k");
+    bench.coordinator.found = kv::Failure{kv::FailureCode::timeout, "too late"};
+    CHECK(bench.ask(HttpMethod::get, "/v1/kv/b/k").status == 504);
+    const auto& reads = bench.statistics.operations[kv::Operation::get];
+    CHECK(reads[kv::Ended::ok].value() == 1);
+    CHECK(reads[kv::Ended::timeout].value() == 1);
+  }
+}
+
 TEST_CASE("all terms of a write reach the coordinator") {
   Bench bench;
   bench.ask(HttpMethod::put, "/v1/kv/b/k?w=2&pw=1&durability=memory&sloppy=false", "x",

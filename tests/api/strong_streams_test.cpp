@@ -83,11 +83,6 @@ struct StrongBench {
     bench.metadata.set(cluster::View(std::move(parts)));
   }
 
-  Services services() {
-    Services all = bench.services();
-    all.strong = &service;
-    return all;
-  }
   HttpResponse get(std::string_view target, std::string_view accept = "*/*") {
     return bench.ask(handler, HttpMethod::get, target, {}, {{"Accept", accept}});
   }
@@ -102,7 +97,7 @@ struct StrongBench {
 
   Bench bench;
   LiteralService service;
-  Handler handler{services()};
+  Handler handler{bench.services({.strong = &service})};
 };
 
 const std::string cursor_here = "id: here\nevent: cursor\ndata: {\"cursor\":\"here\"}\n\n";

@@ -89,11 +89,8 @@ TEST_CASE("turns are evenly spaced, and no request waits longer than it may", "[
 }
 
 struct Metered : Bench {
-  Services metered_services() {
-    Services with = services();
-    with.meter = &meter;
-    return with;
-  }
+  Metered() : Bench(kv::Door::Limits{.requests = 8}) {}
+
   auto get(std::string_view target) {
     HttpRequest& request = requests.emplace_back();
     request.head.method = HttpMethod::get;
@@ -103,12 +100,7 @@ struct Metered : Bench {
     return sim::start(scheduler, life, guard.answer(request));
   }
 
-  Counter refused;
-  kv::Door door{refused, {.requests = 8}};
-  NodeUsage usage;
-  Meter meter{usage, 0, door, clock};
-  Handler behind{metered_services()};
-  Guard guard{behind, door, clock, nullptr, &meter};
+  Guard guard{handler, door, clock, nullptr, &meter};
   std::deque<HttpRequest> requests;
 };
 

@@ -1,4 +1,4 @@
-// A simulated event loop for code that needs only an executor and a clock.
+// A simulated event loop for code that needs only an executor, a clock and optionally peers.
 #pragma once
 
 #include "base/check.hpp"
@@ -12,18 +12,22 @@ namespace ouro {
 
 class TimerLoop final : public Loop {
  public:
-  TimerLoop(asio::any_io_executor executor, Clock& clock)
-      : executor_(std::move(executor)), clock_(clock) {}
+  TimerLoop(asio::any_io_executor executor, Clock& clock, Peers* peers = nullptr)
+      : executor_(std::move(executor)), clock_(clock), peers_(peers) {}
 
   asio::any_io_executor executor() override { return executor_; }
   Clock& clock() override { return clock_; }
-  Peers& peers() override { check_failed(__FILE__, __LINE__); }
+  Peers& peers() override {
+    check(peers_ != nullptr);
+    return *peers_;
+  }
   Random& random() override { check_failed(__FILE__, __LINE__); }
   WorkerRegistry& workers() override { return workers_; }
 
  private:
   asio::any_io_executor executor_;
   Clock& clock_;
+  Peers* peers_;
   WorkerRegistry workers_;
 };
 

@@ -8,7 +8,6 @@
 #include "tests/api/bench.hpp"
 #include "tests/api/bodies/heap_meter.hpp"
 #include "tests/api/bodies/hostile_bodies.hpp"
-#include "tests/api/refusing_service.hpp"
 
 #include <functional>
 #include <set>
@@ -68,17 +67,8 @@ struct StrongBench : Bench {
       administration.now->feature_level = feature_level_max;
       target += "?step=begin&lock=1";
     }
-    return ask(strong_handler, route.method, target, std::move(body), {});
+    return ask(route.method, target, std::move(body));
   }
-
-  Services strong_services() {
-    Services all = services();
-    all.strong = &service;
-    return all;
-  }
-
-  strong::RefusingService service;
-  Handler strong_handler{strong_services()};
 };
 
 HeapUse cost_of(const Receiver& receive, std::string body) {

@@ -101,6 +101,13 @@ class Transfer(DynamoDBTest):
                 self.assertIn("may be wrong", errors)
             self.assertNotIn("may be wrong", self.ouro("import", "-", *target, stdin=intact))
 
+    def test_zeros_may_follow_only_the_last_gzip_member(self) -> None:
+        padded, file = gzip.compress(lines(numbered(range(3)))) + bytes(200_000), self.folder / "a.gz"
+        file.write_bytes(padded * 2)
+        self.assertIn("corrupt", self.load(file, code=1))
+        file.write_bytes(padded)
+        self.assertIn("imported 3 items", self.load(file))
+
     def test_errors_name_their_line_and_the_last_line_of_a_key_wins(self):
         text = lines([{"id": {"S": "a"}}, {"id": {"N": "1"}}, {"id": {"S": "a"}, "v": {"N": "2"}}]) + b"{oops\n"
         self.assertRegex(self.load("-", stdin=text, code=1), r"(?s)line 2: .*line 4: .*2 items; 1 rejected")

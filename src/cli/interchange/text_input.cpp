@@ -35,7 +35,7 @@ Result<std::string> sniff(ByteSource& source) {
   return magic;
 }
 
-/// Decompresses one or more concatenated gzip members.
+/// Decompresses one or more concatenated gzip members. Zeros may follow the last, as on a tape.
 class Gunzip {
  public:
   explicit Gunzip(ByteSource source) : source_(std::move(source)) {
@@ -60,6 +60,12 @@ class Gunzip {
         stream_.next_in = reinterpret_cast<Bytef*>(input_.data());
         stream_.avail_in = static_cast<uInt>(input_.size());
       }
+      padded_ = padded_ || (!in_member_ && *stream_.next_in == 0);
+      if (padded_) {
+        const std::size_t unread = std::exchange(stream_.avail_in, 0U);
+        if (input_.find_first_not_of('\0', input_.size() - unread) == std::string::npos) continue;
+        return bad_stream("the gzip data is corrupt: data follows its padding");
+      }
       const int status = inflate(&stream_, Z_NO_FLUSH);
       if (status != Z_OK && status != Z_STREAM_END)
         return bad_stream(std::string("the gzip data is corrupt: ") +
@@ -76,6 +82,7 @@ class Gunzip {
   std::string input_;
   z_stream stream_{};
   bool in_member_ = false;
+  bool padded_ = false;
 };
 
 class Transcoder {

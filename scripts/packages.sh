@@ -208,6 +208,10 @@ fi
 # With these and -ffile-prefix-map (meson.build), ccache finds what a clone in another folder compiled.
 CCACHE_BASEDIR=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 export CCACHE_BASEDIR CCACHE_NOHASHDIR=1
+# ccache splits this setting at spaces and expands variables in it. A prefix of the user's, such as distcc, stays.
+if [[ $CCACHE_BASEDIR != *[[:space:]$]* && -z $(ccache --get-config prefix_command 2>/dev/null) ]]; then
+  export CCACHE_PREFIX=$CCACHE_BASEDIR/scripts/with_tcmalloc
+fi
 
 # Compilers that may run at once: one per core, and for each 2 GB of memory, at least one.
 default_jobs() {

@@ -115,20 +115,6 @@ class MemberWrites {
   std::optional<Failure> failure_;
 };
 
-Task<ManyWritten> write_one_by_one(Coordinator& coordinator, std::vector<Write> writes,
-                                   Journey* journey) {
-  ManyWritten outcomes;
-  for (Write& write : writes) {
-    Put* const put = std::get_if<Put>(&write);
-    Task<Outcome<Written>> writing =
-        put != nullptr ? coordinator.put(std::move(*put), journey)
-                       : coordinator.remove(std::get<Remove>(std::move(write)), journey);
-    Outcome<Written> outcome = co_await std::move(writing);
-    outcomes.push_back(std::move(outcome));
-  }
-  co_return outcomes;
-}
-
 /// Stops after the first group of writes that has a failure.
 Task<Outcome<Written>> await_member_groups(std::vector<Task<ManyWritten>> groups) {
   MemberWrites all;
@@ -142,8 +128,8 @@ Task<Outcome<Written>> await_member_groups(std::vector<Task<ManyWritten>> groups
 
 /// Creates the tasks of all groups at once, which binds them to the bucket's generation. `pw` is
 /// the request's or the bucket's.
-Task<Outcome<Written>> write_members(Coordinator& coordinator, Together* together,
-                                     const SetUpdate& request, unsigned pw, Journey* journey) {
+Task<Outcome<Written>> write_members(Together& together, const SetUpdate& request, unsigned pw,
+                                     Journey* journey) {
   const std::size_t adds = request.add.size();
   const std::size_t count = adds + request.remove.size();
   const WriteTerms& terms = request.terms;
@@ -160,9 +146,7 @@ Task<Outcome<Written>> write_members(Coordinator& coordinator, Together* togethe
       else
         writes.emplace_back(removal_of(request, request.remove[next - adds]));
     }
-    groups.push_back(together != nullptr
-                         ? together->write_together(std::move(writes), request.deadline, trace)
-                         : write_one_by_one(coordinator, std::move(writes), journey));
+    groups.push_back(together.write_together(std::move(writes), request.deadline, trace));
   }
   return await_member_groups(std::move(groups));
 }
@@ -194,7 +178,7 @@ Task<Outcome<Written>> Sets::update(SetUpdate request, Journey* journey) {
     if (!request.add.empty() && metadata_.is_over_quota(request.name.bucket, bucket))
       return rejected<Written>({FailureCode::quota_exceeded, cluster::quota_exceeded_text});
     const unsigned pw = request.terms.pw.value_or(bucket.pw);
-    return write_members(coordinator_, together_, request, pw, journey);
+    return write_members(together_, request, pw, journey);
   }
   if (request.add.empty())
     return coordinator_.remove(removal_of(request, request.remove.front()), journey);
@@ -258,8 +242,7 @@ Task<Outcome<Written>> Sets::remove(Remove request) {
     removal.remove = members_in(*page);
     if (removal.remove.empty()) continue;
     existed = true;
-    Outcome<Written> removed =
-        co_await write_members(coordinator_, together_, removal, pw, nullptr);
+    Outcome<Written> removed = co_await write_members(together_, removal, pw, nullptr);
     all.add(std::move(removed));
   }
   Outcome<Written> outcome = all.outcome();

@@ -51,8 +51,7 @@ struct Members {
 /// The caller has checked that the bucket's type is `set`.
 class Sets {
  public:
-  /// `together` may be null.
-  Sets(Coordinator& coordinator, Together* together, Lister& lister,
+  Sets(Coordinator& coordinator, Together& together, Lister& lister,
        const cluster::Metadata& metadata)
       : coordinator_(coordinator), together_(together), lister_(lister), metadata_(metadata) {}
 
@@ -67,7 +66,7 @@ class Sets {
 
  private:
   Coordinator& coordinator_;
-  Together* together_;
+  Together& together_;
   Lister& lister_;
   const cluster::Metadata& metadata_;
 };

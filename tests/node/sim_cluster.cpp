@@ -49,7 +49,7 @@ Task<kv::Outcome<Answer>> serve_sets(Node& node,
   const Status ready = co_await node.ready();
   if (!ready) co_return kv::Failure();
   kv::Coordinator& coordinator = node.coordinator(0);
-  kv::Sets sets(coordinator, dynamic_cast<kv::Together*>(&coordinator), node.lister(0),
+  kv::Sets sets(coordinator, dynamic_cast<kv::Together&>(coordinator), node.lister(0),
                 node.metadata());
   Task<kv::Outcome<Answer>> serving = (sets.*verb)(std::move(arguments)...);
   co_return co_await std::move(serving);

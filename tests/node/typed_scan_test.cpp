@@ -89,7 +89,7 @@ struct Typed {
 
   kv::Sets sets(NodeId at) {
     kv::Coordinator& coordinator = cluster.node(at).coordinator(0);
-    return {coordinator, dynamic_cast<kv::Together*>(&coordinator), cluster.node(at).lister(0),
+    return {coordinator, dynamic_cast<kv::Together&>(coordinator), cluster.node(at).lister(0),
             cluster.node(at).metadata()};
   }
   kv::Outcome<kv::Written> update(const std::string& set, Names add, Names remove = {},

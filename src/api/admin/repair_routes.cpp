@@ -33,7 +33,7 @@ std::optional<Problem> problem_with_member(const kv::KeyName& name,
 Task<kv::Outcome<std::optional<std::string>>> first_member_of_set(const Call& call) {
   constexpr Duration attempt_time = 2s;
   const Services& with = call.services;
-  kv::Sets sets(with.coordinator, &with.together, with.lister, with.metadata);
+  kv::Sets sets(with.coordinator, with.together, with.lister, with.metadata);
   kv::MemberList list{call.name, 1, {}, std::nullopt, with.clock.now() + attempt_time};
   while (true) {
     kv::Outcome<kv::Members> page = co_await sets.list(list);

@@ -126,7 +126,7 @@ class SetExecution {
   const KeyRequest& request_;
   KeyResult& result_;
   const std::shared_ptr<const cluster::View> view_ = call_.services.metadata.view();
-  kv::Sets sets_{call_.services.coordinator, &call_.services.together, call_.services.lister,
+  kv::Sets sets_{call_.services.coordinator, call_.services.together, call_.services.lister,
                  call_.services.metadata};
   const OperationTimer timer_{call_.services, call_.request.received};
 };

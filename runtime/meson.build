@@ -11,17 +11,18 @@ runtime = declare_dependency(link_with: runtime_library, dependencies: [base, th
 # A precompiled header for each tier. Meson's own would be compiled once per library. As the source of a
 # library, this one gets the same arguments as the units that use it.
 precompiled = {}
+precompiled_source = 'precompiled.cpp'
 foreach tier, options : tier_options
   header = declare_dependency()
   if compiler.get_id() == 'gcc' and get_option('b_pch')
     name = 'precompiled_' + tier
-    compiled = static_library(name, 'precompiled.cpp', cpp_args: '-xc++-header', pic: true, include_directories: here,
+    compiled = static_library(name, precompiled_source, cpp_args: '-xc++-header', pic: true, include_directories: here,
       dependencies: [boost, threads], override_options: options + ['unity=off'], build_by_default: false)
     # With it, the optimizer of g++ 12 reports false overflows in std::string. The stage `plain` keeps these warnings.
     quiet = tier == 'hot' ? ['-Wno-array-bounds', '-Wno-stringop-overflow', '-Wno-stringop-overread'] : []
     header = declare_dependency(
-      sources: [import('fs').copyfile('precompiled.cpp', name + '.hpp'),
-        custom_target(input: compiled.extract_objects('precompiled.cpp'), output: name + '.hpp.gch',
+      sources: [import('fs').copyfile(precompiled_source, name + '.hpp'),
+        custom_target(input: compiled.extract_objects(precompiled_source), output: name + '.hpp.gch',
           command: ['cp', '@INPUT@', '@OUTPUT@'])],
       # The header is found through the include path, where ccache does not look. So ccache hashes its text,
       # and not the compiled form, which differs from one build to the next.

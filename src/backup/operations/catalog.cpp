@@ -90,6 +90,25 @@ Result<ChunkInventory> list_chunks(Repository& repository) {
   return inventory;
 }
 
+Status check_new_manifest(Repository& repository, const std::string& object) {
+  const Envelope envelope = *check_object(object, ObjectKind::manifest);
+  const Result<Manifest> readable = open_manifest(envelope, repository.active_key());
+  if (!readable)
+    return Error{ErrorCode::unsupported,
+                 "the backup exceeds the limits of a manifest: " + readable.error().message};
+  const Result<ManifestIndex> index = read_index(envelope);
+  if (!index) return index.error();
+  if (Status locked = repository.lock().confirm(); !locked) return locked;
+  const Result<ChunkInventory> present = list_chunks(repository);
+  if (!present) return present.error();
+  for (const Sha256Digest& id : index->chunks)
+    if (!std::ranges::binary_search(present->chunks, id))
+      return Error{ErrorCode::io, chunk_name(id) +
+                                      " has disappeared, as when a share is unmounted during the "
+                                      "backup; run the command again"};
+  return {};
+}
+
 Result<std::vector<CatalogEntry>> list_backups(Repository& repository) {
   const Result<ChunkInventory> inventory = list_chunks(repository);
   if (!inventory) return inventory.error();

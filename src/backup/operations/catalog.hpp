@@ -35,6 +35,10 @@ struct ChunkInventory {
 };
 Result<ChunkInventory> list_chunks(Repository& repository);
 
+/// Fails unless a manifest that was just sealed is readable, and all of its chunks exist. The lock
+/// alone does not show that a share was unmounted between two renewals.
+Status check_new_manifest(Repository& repository, const std::string& object);
+
 /// The catalog, with missing chunks counted.
 Result<std::vector<CatalogEntry>> list_backups(Repository& repository);
 

@@ -413,21 +413,6 @@ class BackupRun {
                         seal_manifest(manifest, repository_.active_key(), environment_)));
   }
 
-  /// The lock does not show that a share was unmounted between two renewals.
-  Status check_chunks_exist(const Envelope& manifest) {
-    const Result<ManifestIndex> index = read_index(manifest);
-    if (!index) return index.error();
-    if (Status locked = repository_.lock().confirm(); !locked) return locked;
-    const Result<ChunkInventory> present = list_chunks(repository_);
-    if (!present) return present.error();
-    for (const Sha256Digest& id : index->chunks)
-      if (!std::ranges::binary_search(present->chunks, id))
-        return Error{ErrorCode::io, chunk_name(id) +
-                                        " has disappeared, as when a share is unmounted during the "
-                                        "backup; run the command again"};
-    return {};
-  }
-
   Status finish() {
     const Result<std::string> access =
         with_retries(environment_, [&] { return cluster_.export_access(); });
@@ -445,12 +430,7 @@ class BackupRun {
     if (summary_.founding == 0 && has_typed_bucket(manifest.buckets))
       manifest.summary.founding = info->founding;
     const std::string object = seal_manifest(manifest, repository_.active_key(), environment_);
-    const Envelope envelope = *check_object(object, ObjectKind::manifest);
-    const Result<Manifest> readable = open_manifest(envelope, repository_.active_key());
-    if (!readable)
-      return Error{ErrorCode::unsupported,
-                   "the backup exceeds the limits of a manifest: " + readable.error().message};
-    if (Status complete = check_chunks_exist(envelope); !complete) return complete;
+    if (Status usable = check_new_manifest(repository_, object); !usable) return usable;
     const std::string name = manifest_name(summary_.id);
     Status status = repository_.put_once(name, object);
     if (status) status = repository_.lock().confirm();

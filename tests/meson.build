@@ -40,13 +40,16 @@ subdir('fuzz')
 computing_suites = ['cluster', 'engine', 'fuzz', 'indexes', 'many', 'node', 'raft', 'ring', 'scenarios', 'shards']
 # With some integration tests, these are the suite `core`, which scripts/test runs by default.
 core_suites = ['base', 'engine', 'layers', 'raft', 'ring']
+# The precompiled header needs Asio's symbols, which these do not link.
+suites_below_runtime = ['base', 'consistency', 'ring']
 core_units = []
 foreach name, suite : suites
   # Units of equal size: a small last one would compile the same headers for little.
   units = (suite[0].length() - 1) / get_option('unity_size') + 1
   unity = no_unity.get(name + '_test', ['unity_size=@0@'.format(suite[0].length() / units + 1)])
+  header = name in suites_below_runtime ? [] : precompiled['cold']
   program = executable(name + '_test', suite[0], link_with: catch_main, include_directories: here,
-    dependencies: [precompiled['cold'], catch2, suite[1]], override_options: tier_options['cold'] + unity)
+    dependencies: [header, catch2, suite[1]], override_options: tier_options['cold'] + unity)
   core_units += name in core_suites ? [program] : []
   test(name, program, suite: [name, 'unit'] + (name in core_suites ? ['core'] : []),
     priority: name in computing_suites ? 1 : 0, timeout: 1800)

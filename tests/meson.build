@@ -1,8 +1,9 @@
 # FAST_COMPILE reports an unexpected exception per test case instead of per assertion.
 catch2 = declare_dependency(dependencies: dependency('catch2-with-main', 'catch2'),
   compile_args: '-DCATCH_CONFIG_FAST_COMPILE')
+# It is linked first, so at -O0 its copies of std::string's functions would slow down every test.
 catch_main = static_library('catch_main', 'support/catch_main.cpp', dependencies: catch2,
-  override_options: ['optimization=0'])
+  override_options: tier_options['cold'])
 
 python = find_program('python3')
 

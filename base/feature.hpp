@@ -14,7 +14,7 @@ namespace ouro {
 
 /// The lowest and the highest level that this build supports.
 inline constexpr std::uint32_t feature_level_min = 1;
-inline constexpr std::uint32_t feature_level_max = 6;
+inline constexpr std::uint32_t feature_level_max = 7;
 
 /// The values of a level begin at 100 times its number.
 /// Only levels are stored and sent, never these values. A released level gains no features.
@@ -206,6 +206,11 @@ enum class Feature : std::uint16_t {
   conversions,
   /// Nodes serve changes to a backup follower, record its report, and restore only missing keys.
   continuous_backup,
+
+  // Level 7: release 0.7.0.
+
+  /// The identity row has a format that release 0.6.0 rejects.
+  identity_v8 = 700,
 };
 
 /// The lowest level at which `feature` may be used.

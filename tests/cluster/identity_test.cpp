@@ -98,6 +98,10 @@ TEST_CASE("each feature level moves the identity for good to a format that older
   REQUIRE(meta.db->commit_sync(identity_update(system, *next, 6), engine::Durability::disk));
   REQUIRE(begin_run(*meta.db, system, us.cluster, us.node).has_value());
   CHECK(format() == 7);
+  CHECK(becomes_guarded(6, 7));
+  REQUIRE(meta.db->commit_sync(identity_update(system, *next, 7), engine::Durability::disk));
+  REQUIRE(begin_run(*meta.db, system, us.cluster, us.node).has_value());
+  CHECK(format() == 8);
 }
 
 TEST_CASE("a directory belongs to one node for ever") {

@@ -211,6 +211,8 @@ enum class Feature : std::uint16_t {
 
   /// The identity row has a format that release 0.6.0 rejects.
   identity_v8 = 700,
+  /// The metadata records which members encrypt all their files.
+  encryption_reports,
 };
 
 /// The lowest level at which `feature` may be used.

@@ -83,7 +83,8 @@ std::vector<CommandBody> every_command() {
           ReportSplit{"b", 1, 3, 2},
           SetTable{"b", "t", 3, "d"},
           ConvertBucket{"b", 7, ConversionStep::fence, {}, 0, {9, true, false}},
-          RecordFollower{FollowerRecord{"/d", 4, {{"b", {1, 2, 3}}}}}};
+          RecordFollower{FollowerRecord{"/d", 4, {{"b", {1, 2, 3}}}}},
+          ReportEncryption{NodeId(2), 7, true}};
 }
 
 State busy_state() {

@@ -70,6 +70,7 @@ void take_over(Member& member, const Registration& registration, Epoch epoch) {
   member.peer_port = registration.peer_port;
   member.features = registration.features;
   member.registered = epoch;
+  member.encrypted = false;  // it may have started with other keys
 }
 
 bool same(const Member& member, const Registration& registration) {
@@ -365,6 +366,18 @@ Result<Applied> carry_out(State& state, const SetNodeKey& set, const Origin& ori
   begin(state);
   state.node_keys[set.node] = set.key;
   return told(state, origin, what);
+}
+
+Result<Applied> carry_out(State& state, const ReportEncryption& report, const Origin& /*origin*/) {
+  if (const Status checked = check_member(state, report.node); !checked) return checked.error();
+  Member& member = state.members.at(report.node);
+  if (member.run != report.run)
+    return refuse(ErrorCode::stale_epoch, title(state, report.node) + " has restarted");
+  const std::string what = title(state, report.node) + " has reported on its encryption";
+  if (member.encrypted == report.encrypted) return already(state, what);
+  begin(state);
+  member.encrypted = report.encrypted;
+  return untold(state, what);
 }
 
 void mark_lost(State& state, const std::vector<NodeId>& nodes, const Origin& origin) {

@@ -70,6 +70,7 @@ Result<Applied> carry_out(State& state, const LoseRegion& lose, const Origin& or
 Result<Applied> carry_out(State& state, const Join& join, const Origin& origin);
 Result<Applied> carry_out(State& state, const Register& begun, const Origin& origin);
 Result<Applied> carry_out(State& state, const SetNodeKey& set, const Origin& origin);
+Result<Applied> carry_out(State& state, const ReportEncryption& report, const Origin& origin);
 Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& origin);
 Result<Applied> carry_out(State& state, const SetFeatureLevel& feature, const Origin& origin);
 Result<Applied> carry_out(State& state, const RecordBackup& record, const Origin& origin);

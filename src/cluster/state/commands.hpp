@@ -409,6 +409,13 @@ struct RecordFollower {
   std::optional<FollowerRecord> follower{};
 };
 
+/// Sets Member::encrypted, unless another run of the node has registered.
+struct ReportEncryption {
+  NodeId node{};
+  std::uint64_t run = 0;
+  bool encrypted = false;
+};
+
 using CommandVariant =
     std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
                  CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
@@ -418,7 +425,7 @@ using CommandVariant =
                  RenameRegion, LoseRegion, BeginRestore, EndRestore, ReplaceBucket, CreateIndex,
                  DropIndex, DeferShardMoves, Settled, SetFallbackNodes, SetAutopilot, AutoStep,
                  ClaimName, MarkSingleCopy, SuspendMark, AdmitMember, RetireMembers, GrowShards,
-                 ReportSplit, SetTable, ConvertBucket, RecordFollower>;
+                 ReportSplit, SetTable, ConvertBucket, RecordFollower, ReportEncryption>;
 
 /// One of the commands. Its special members are defined out of line, because those of so large a
 /// variant take seconds to compile in each unit that uses them.

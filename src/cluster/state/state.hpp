@@ -110,6 +110,7 @@ struct Member {
   bool lost = false;
   /// The arcs that it is no longer assigned to, but may still have data or hints of (R21).
   ArcBitmap leftover = {};
+  bool encrypted = false;  ///< The last report of this run says that all its files are.
 };
 
 /// Kept for ever, so that what comes back is known and refused.

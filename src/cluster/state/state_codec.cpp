@@ -198,8 +198,22 @@ void absences_fields(auto& io, AutopilotState& autopilot) {
     if (io.decoding && autopilot.out.contains(node)) autopilot.out[node].sick = true;
 }
 
+void encrypted_members_fields(auto& io, State& state) {
+  std::vector<NodeId> encrypted;
+  for (const auto& [node, member] : state.members)
+    if (member.encrypted) encrypted.push_back(node);
+  io(at_most(encrypted, StateLimits::members));
+  for (const NodeId node : encrypted)
+    if (io.decoding && state.members.contains(node)) state.members[node].encrypted = true;
+}
+
+bool has_encryption_or_later(const State& state) {
+  return std::ranges::any_of(state.members, [](const auto& each) { return each.second.encrypted; });
+}
+
 bool has_conversions_or_later(const State& state) {
-  return !state.conversions.empty() || !state.retry_fences.empty() || state.follower.has_value();
+  return !state.conversions.empty() || !state.retry_fences.empty() || state.follower.has_value() ||
+         has_encryption_or_later(state);
 }
 
 void autopilot_and_tables_fields(auto& io, State& state) {
@@ -216,7 +230,8 @@ void autopilot_and_tables_fields(auto& io, State& state) {
   if (io.trailing(has_conversions_or_later(state)))
     io(map_of(state.conversions, conversions_max, bucket_name_field),
        map_of(state.retry_fences, StateLimits::bucket_names, bucket_name_field));
-  if (io.trailing(state.follower.has_value())) io(state.follower);
+  if (io.trailing(state.follower.has_value() || has_encryption_or_later(state))) io(state.follower);
+  if (io.trailing(has_encryption_or_later(state))) encrypted_members_fields(io, state);
 }
 
 Error damaged(const std::string& why) {

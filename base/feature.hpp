@@ -213,6 +213,8 @@ enum class Feature : std::uint16_t {
   identity_v8 = 700,
   /// The metadata records which members encrypt all their files.
   encryption_reports,
+  /// The metadata records the lag of each trigger.
+  trigger_reports,
 };
 
 /// The lowest level at which `feature` may be used.

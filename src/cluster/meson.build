@@ -95,6 +95,7 @@ cluster_cold = {
     'planning/blocked_moves.cpp',
     'planning/refusal_text.cpp',
     'state/autopilot_state.cpp',
+    'apply/apply_triggers.cpp',
   ),
 }
 

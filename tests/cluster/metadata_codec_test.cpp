@@ -84,7 +84,8 @@ std::vector<CommandBody> every_command() {
           SetTable{"b", "t", 3, "d"},
           ConvertBucket{"b", 7, ConversionStep::fence, {}, 0, {9, true, false}},
           RecordFollower{FollowerRecord{"/d", 4, {{"b", {1, 2, 3}}}}},
-          ReportEncryption{NodeId(2), 7, true}};
+          ReportEncryption{NodeId(2), 7, true},
+          RecordTrigger{{"b", "d/t/n", 3, 4}, true}};
 }
 
 State busy_state() {

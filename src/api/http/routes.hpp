@@ -60,6 +60,9 @@ Task<HttpResponse> get_backup_changes(Call call);
 Task<HttpResponse> put_follower_report(Call call);
 Task<HttpResponse> delete_follower_report(Call call);
 
+// dynamodb/streams/trigger_route.cpp
+Task<HttpResponse> serve_trigger_report(Call call);
+
 // backup/conversion_route.cpp
 Task<HttpResponse> post_conversion_step(Call call);
 

@@ -75,6 +75,7 @@ Result<Applied> carry_out(State& state, const ForgetLost& lost, const Origin& or
 Result<Applied> carry_out(State& state, const SetFeatureLevel& feature, const Origin& origin);
 Result<Applied> carry_out(State& state, const RecordBackup& record, const Origin& origin);
 Result<Applied> carry_out(State& state, const RecordFollower& record, const Origin& origin);
+Result<Applied> carry_out(State& state, const RecordTrigger& record, const Origin& origin);
 
 Result<Applied> carry_out(State& state, const StageLeave& leave, const Origin& origin);
 Result<Applied> carry_out(State& state, const StageReplace& replace, const Origin& origin);

@@ -72,7 +72,8 @@ constexpr std::array<Kind, std::variant_size_v<CommandVariant>> kinds = {
      {"set_table", Feature::dynamodb},
      {"convert_bucket", Feature::conversions},
      {"record_follower", Feature::continuous_backup},
-     {"report_encryption", Feature::encryption_reports}}};
+     {"report_encryption", Feature::encryption_reports},
+     {"record_trigger", Feature::trigger_reports}}};
 
 bool uses_table_streams(const CommandBody& body) {
   const auto* const set = std::get_if<SetTable>(&body);

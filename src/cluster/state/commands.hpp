@@ -416,16 +416,21 @@ struct ReportEncryption {
   bool encrypted = false;
 };
 
-using CommandVariant =
-    std::variant<Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage,
-                 CommitPlan, StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket,
-                 DropBucket, SetDefaults, DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots,
-                 CloseNames, ForgetNames, TruncateBucket, HoldBucket, SetNodeKey, ChangeAccess,
-                 CreateStrong, ReportShard, RecoverShards, RaiseEra, RecordBackup, RetireSlots,
-                 RenameRegion, LoseRegion, BeginRestore, EndRestore, ReplaceBucket, CreateIndex,
-                 DropIndex, DeferShardMoves, Settled, SetFallbackNodes, SetAutopilot, AutoStep,
-                 ClaimName, MarkSingleCopy, SuspendMark, AdmitMember, RetireMembers, GrowShards,
-                 ReportSplit, SetTable, ConvertBucket, RecordFollower, ReportEncryption>;
+/// Adds, replaces or removes the element of State::triggers with the same bucket and key.
+struct RecordTrigger {
+  TriggerReport report{};
+  bool remove = false;
+};
+
+using CommandVariant = std::variant<
+    Join, Register, StageLeave, StageReplace, StageWeight, StageZone, Unstage, CommitPlan,
+    StartArcs, Covered, FinishArcs, Abort, ForgetLost, SetBucket, DropBucket, SetDefaults,
+    DoubleArcs, SetFeatureLevel, SealBoots, CloseBoots, CloseNames, ForgetNames, TruncateBucket,
+    HoldBucket, SetNodeKey, ChangeAccess, CreateStrong, ReportShard, RecoverShards, RaiseEra,
+    RecordBackup, RetireSlots, RenameRegion, LoseRegion, BeginRestore, EndRestore, ReplaceBucket,
+    CreateIndex, DropIndex, DeferShardMoves, Settled, SetFallbackNodes, SetAutopilot, AutoStep,
+    ClaimName, MarkSingleCopy, SuspendMark, AdmitMember, RetireMembers, GrowShards, ReportSplit,
+    SetTable, ConvertBucket, RecordFollower, ReportEncryption, RecordTrigger>;
 
 /// One of the commands. Its special members are defined out of line, because those of so large a
 /// variant take seconds to compile in each unit that uses them.

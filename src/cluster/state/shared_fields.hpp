@@ -89,6 +89,11 @@ void fields(auto& io, FollowerRecord& v) {
      map_of(v.buckets, StateLimits::followed_buckets, at_most(StateLimits::bucket_name_bytes)));
 }
 
+void fields(auto& io, TriggerReport& v) {
+  io(at_most(v.bucket, StateLimits::bucket_name_bytes),
+     at_most(v.key, StateLimits::trigger_key_bytes), v.delivered_us, v.reported_us);
+}
+
 void fields(auto& io, BackupRecord& v) {
   io(at_most(v.id, StateLimits::backup_id_bytes),
      at_most(v.destination, StateLimits::backup_destination_bytes), v.started_us, v.finished_us,

@@ -38,6 +38,9 @@ struct StateLimits {
   static constexpr std::size_t backup_id_bytes = 128;
   static constexpr std::size_t backup_destination_bytes = 512;
   static constexpr std::size_t followed_buckets = 1000;
+  static constexpr std::size_t triggers = 1000;
+  static constexpr std::size_t triggers_per_table = 32;
+  static constexpr std::size_t trigger_key_bytes = 255;
   static constexpr std::size_t members = 4096;         ///< That are not removed.
   static constexpr std::size_t bucket_names = 100000;  ///< With those of dropped buckets.
   static constexpr std::size_t held = 100;             ///< Buckets that are being configured.
@@ -255,6 +258,16 @@ struct FollowerRecord {
   bool operator==(const FollowerRecord&) const = default;
 };
 
+/// The last report of `ouro trigger`. Times are in microseconds since 1970.
+struct TriggerReport {
+  std::string bucket{};            ///< Of its checkpoint.
+  std::string key{};               ///< Of its checkpoint: BUCKET/TABLE/NAME.
+  std::uint64_t delivered_us = 0;  ///< No earlier record awaits delivery.
+  std::uint64_t reported_us = 0;
+
+  bool operator==(const TriggerReport&) const = default;
+};
+
 /// The moment at which a restore took locks.
 struct RestoreRecord {
   std::uint64_t restore = 0;
@@ -340,6 +353,7 @@ struct State {
   std::map<std::string, Conversion, std::less<>> conversions{};  ///< By bucket.
   ChunkedMap<RetryFence> retry_fences{};  ///< Of the converted buckets, until they are dropped.
   std::optional<FollowerRecord> follower{};
+  std::vector<TriggerReport> triggers{};  ///< In the order of their first reports.
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

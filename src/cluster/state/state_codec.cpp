@@ -208,7 +208,8 @@ void encrypted_members_fields(auto& io, State& state) {
 }
 
 bool has_encryption_or_later(const State& state) {
-  return std::ranges::any_of(state.members, [](const auto& each) { return each.second.encrypted; });
+  return !state.triggers.empty() ||
+         std::ranges::any_of(state.members, [](const auto& each) { return each.second.encrypted; });
 }
 
 bool has_conversions_or_later(const State& state) {
@@ -232,6 +233,7 @@ void autopilot_and_tables_fields(auto& io, State& state) {
        map_of(state.retry_fences, StateLimits::bucket_names, bucket_name_field));
   if (io.trailing(state.follower.has_value() || has_encryption_or_later(state))) io(state.follower);
   if (io.trailing(has_encryption_or_later(state))) encrypted_members_fields(io, state);
+  if (io.trailing(!state.triggers.empty())) io(at_most(state.triggers, StateLimits::triggers));
 }
 
 Error damaged(const std::string& why) {

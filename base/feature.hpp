@@ -215,6 +215,8 @@ enum class Feature : std::uint16_t {
   encryption_reports,
   /// The metadata records the lag of each trigger.
   trigger_reports,
+  /// The writes of any bucket can be suspended, so that a follower saves them before a drop.
+  write_stops,
 };
 
 /// The lowest level at which `feature` may be used.

@@ -77,6 +77,9 @@ struct Options {
   /// level 0 fills up meanwhile; larger ones are done file by file.
   unsigned merge_width = 12;
   bool compress = true;  ///< LZ4 for table blocks and for what is written to the log.
+  /// Opens despite corrupt table files and value files, and reports them in Health::damaged. If the
+  /// blocks of a table file cannot be located, all reads that reach its key range there fail.
+  bool open_damaged_files = false;
 };
 
 /// The lanes a database works on. They outlive it, and nothing else runs on `commit`.

@@ -47,8 +47,14 @@ void RebuildGate::set(TokenRanges ranges, bool sealed) {
   active_.store(any);
 }
 
+void RebuildGate::exempt(std::set<ArcId> arcs) {
+  exempt_.publish(std::make_shared<const std::set<ArcId>>(std::move(arcs)));
+}
+
 bool RebuildGate::covers(ArcId arc) const {
-  return active() && state_.read()->ranges.overlaps(tokens_of(arc));
+  if (!active() || !state_.read()->ranges.overlaps(tokens_of(arc))) return false;
+  const auto intact = exempt_.read();
+  return intact.get() == nullptr || !intact->contains(arc);
 }
 
 bool RebuildGate::seals(ArcId arc) const { return covers(arc) && state_.read()->sealed; }

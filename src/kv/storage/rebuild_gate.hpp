@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <set>
 #include <vector>
 
 namespace ouro::kv {
@@ -42,6 +43,9 @@ class RebuildGate {
  public:
   /// While `sealed`, rows are being discarded and not even streams from other replicas may enter.
   void set(TokenRanges ranges, bool sealed);
+  /// These arcs have lost nothing, and are not covered even within the ranges. Replaces the last
+  /// set.
+  void exempt(std::set<ArcId> arcs);
 
   bool active() const { return active_.load(); }
   bool covers(ArcId arc) const;
@@ -68,6 +72,7 @@ class RebuildGate {
   };
 
   Published<State> state_;
+  Published<std::set<ArcId>> exempt_;
   Published<TokenRanges> regional_;
   std::atomic<bool> active_ = false;
   std::atomic<bool> any_regional_ = false;

@@ -76,6 +76,8 @@ class ReplicatedMetadata final : public Metadata {
   void set_stored_sizes(std::shared_ptr<const StoredSizes> sizes) {
     sizes_.publish(std::move(sizes));
   }
+  std::shared_ptr<const LogLimits> log_limits() const override { return limits_.share(); }
+  void set_log_limits(std::shared_ptr<const LogLimits> next) { limits_.publish(std::move(next)); }
 
   /// Asks `node`, which need not lead, for committed entries that this node lacks. They are applied
   /// once they are durable. Errors as those of Peers::call.
@@ -114,6 +116,7 @@ class ReplicatedMetadata final : public Metadata {
   struct Impl;
   std::unique_ptr<Impl> impl_;
   Published<StoredSizes> sizes_;
+  Published<LogLimits> limits_;
 };
 
 /// Who shall vote at first: up to five founders, spread over zones.

@@ -23,7 +23,8 @@ struct ShardHistory {
   std::uint64_t bytes = 0;  ///< Of events, values and old values, including those of streams.
   /// Changes that `history` or a stream should still have were dropped.
   bool is_short = false;
-  Stamp clock_lead = 0;  ///< Over the wall time.
+  Stamp clock_lead = 0;             ///< Over the wall time.
+  std::uint64_t limited_bytes = 0;  ///< The part of `bytes` that a limit can free. Not encoded.
 };
 
 }  // namespace ouro::strong

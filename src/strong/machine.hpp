@@ -137,7 +137,12 @@ class Leadership {
   /// Whether to admit more client writes. Error busy: the engine is behind. Error no_space: the
   /// disk is nearly full, so only deletes and housekeeping should be written.
   virtual Status writable() const = 0;
-  /// Whether rows of `bytes` can be logged and applied, with room left on the disk for deletes.
+  /// Whether disks are full, and the reachable voters with room are no majority.
+  virtual bool is_out_of_space() const { return false; }
+  /// The bytes to which a lack of disk space limits the change log. See cluster::limit_logs().
+  virtual std::uint64_t log_limit() const { return UINT64_MAX; }
+  /// Whether this replica, or a majority without it, can log and apply rows of `bytes`, with room
+  /// left on the disk for deletes.
   virtual bool has_room_for(std::size_t bytes) const = 0;
   /// Calls `done` once a ReadIndex that began after this call has succeeded. Calls are batched by
   /// the host and completed in order. This does not wait for any write to commit.

@@ -58,6 +58,7 @@ struct ReplicaReport {
   bool corrupt_values = false;                    ///< Has values that it could not repair.
   bool split_stalled = false;                     ///< On the leader.
   ShardHistory history{};                         ///< On the leader.
+  bool out_of_space = false;                      ///< See Leadership::is_out_of_space().
 };
 
 /// Counted since the process started.
@@ -77,6 +78,7 @@ struct Report {
   std::uint64_t log_bytes = 0;           ///< Of the Raft logs in memory.
   const engine::Db* database = nullptr;  ///< Null unless it is open.
   std::uint64_t retained_log_bytes = 0;  ///< Of the entries that are only on disk.
+  bool disk_full = false;
 };
 
 }  // namespace ouro::strong

@@ -32,6 +32,8 @@
 
 namespace ouro::cluster {
 
+struct LogLimits;
+
 /// A member and how to reach it.
 struct Node {
   NodeId id{};
@@ -475,6 +477,8 @@ class Metadata {
                                      std::uint64_t /*generation*/) const {
     return 0;
   }
+  /// What a lack of disk space demands of change logs; may be null. From any thread.
+  virtual std::shared_ptr<const LogLimits> log_limits() const { return nullptr; }
 
   /// Whether writes that add data to the bucket must be rejected.
   bool is_over_quota(std::string_view name, const BucketProperties& bucket) const {

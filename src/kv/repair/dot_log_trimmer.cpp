@@ -228,8 +228,10 @@ Task<Status> DotLogTrimmer::apply_retention() {
   next_retention_ = now + parts_.limits.log_interval;
   RetainedLogs logs;
   for (const auto& [arc, owned] : arcs_.all()) logs[arc] = &owned.ledger.retained;
-  const bool disk_full = engine::reserve_of(parts_.db).in_use;
-  RetentionPlan plan = plan_retention(logs, policy(), parts_.limits.log_bytes, now, disk_full);
+  std::set<BucketHash> shed;
+  if (engine::reserve_of(parts_.db).in_use)
+    for (const auto& [bucket, history] : history_) shed.insert(bucket);
+  RetentionPlan plan = plan_retention(logs, policy(), parts_.limits.log_bytes, now, shed);
   history_ = std::move(plan.remaining);
   for (const auto& [bucket, until] : plan.short_until) short_until_[bucket] = until;
   std::erase_if(short_until_, [now](const auto& entry) { return entry.second <= now; });

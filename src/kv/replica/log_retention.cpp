@@ -16,8 +16,6 @@ using BytesByBucket = std::map<BucketHash, std::uint64_t>;
 constexpr std::uint64_t log_segments_least = 16;
 constexpr std::uint64_t log_segment_bytes_least = 4096;
 constexpr std::uint64_t history_shed_divisor = 8;
-// Shedding less would end cursors and free nothing that matters.
-constexpr std::uint64_t history_bytes_spared = 1 << 20;
 
 std::uint64_t segment_bytes(const LogSegment& segment) {
   std::uint64_t total = 0;
@@ -34,7 +32,7 @@ RetentionPolicy::Rule retention_rule(const cluster::BucketProperties& bucket, st
 
 /// By how much each bucket exceeds its own bound, or its max-min fair share of the common one.
 BytesByBucket excess_bytes(const BytesByBucket& used, const RetentionPolicy& policy,
-                           std::uint64_t shared_bytes, bool disk_full) {
+                           std::uint64_t shared_bytes, const std::set<BucketHash>& shed) {
   std::set<std::pair<std::uint64_t, BucketHash>> smallest_first;
   std::size_t sharing = 0;
   for (const auto& [bucket, bytes] : used) {
@@ -48,7 +46,7 @@ BytesByBucket excess_bytes(const BytesByBucket& used, const RetentionPolicy& pol
       allowed = std::min<std::uint64_t>(allowed, shared_bytes / sharing--);
       shared_bytes -= allowed;
     }
-    if (disk_full && bytes > history_bytes_spared)
+    if (shed.contains(bucket) && bytes > history_bytes_spared)
       allowed = std::min(allowed, bytes - bytes / history_shed_divisor);
     if (bytes > allowed) excess[bucket] = bytes - allowed;
   }
@@ -113,7 +111,8 @@ void RetainedRows::remove(const DotSet& dots, const std::set<BucketHash>& bucket
 }
 
 RetentionPlan plan_retention(const RetainedLogs& logs, const RetentionPolicy& policy,
-                             std::uint64_t shared_bytes, Instant now, bool disk_full) {
+                             std::uint64_t shared_bytes, Instant now,
+                             const std::set<BucketHash>& shed) {
   const auto expiry = [&policy](ArcId arc, const LogSegment& segment, BucketHash bucket) {
     return segment.last + (policy.watches(arc) ? policy.rule(bucket).time : Duration());
   };
@@ -126,7 +125,7 @@ RetentionPlan plan_retention(const RetainedLogs& logs, const RetentionPolicy& po
         if (now < expiry(arc, segment, bucket)) unexpired[bucket] += bytes;
     }
   }
-  BytesByBucket excess = excess_bytes(unexpired, policy, shared_bytes, disk_full);
+  BytesByBucket excess = excess_bytes(unexpired, policy, shared_bytes, shed);
   if (!excess.empty())
     std::ranges::stable_sort(segments, {}, [](const auto& each) { return each.second->last; });
 

@@ -20,6 +20,8 @@ namespace ouro::kv {
 
 /// The retention of a watched bucket without `history`.
 constexpr Duration log_kept = std::chrono::minutes(10);
+/// Of a bucket on one loop. Shedding less would end cursors and free nothing that matters.
+constexpr std::uint64_t history_bytes_spared = 1 << 20;
 
 /// What the buckets of one view ask of one home loop. A value.
 class RetentionPolicy {
@@ -101,9 +103,10 @@ struct RetentionPlan {
 using RetainedLogs = std::map<ArcId, const RetainedRows*>;
 
 /// Removes what has expired, and then the oldest rows of each bucket that exceeds its bound. The
-/// largest of the buckets that share `shared_bytes` yield first. On a full disk, each bucket with
-/// more than a mebibyte loses its oldest eighth.
+/// largest of the buckets that share `shared_bytes` yield first. Each bucket in `shed` with more
+/// than history_bytes_spared loses its oldest eighth.
 RetentionPlan plan_retention(const RetainedLogs& logs, const RetentionPolicy& policy,
-                             std::uint64_t shared_bytes, Instant now, bool disk_full);
+                             std::uint64_t shared_bytes, Instant now,
+                             const std::set<BucketHash>& shed);
 
 }  // namespace ouro::kv

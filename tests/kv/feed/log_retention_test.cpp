@@ -52,8 +52,8 @@ struct Log {
     for (LogSegment& segment : step.retained) retained.add(std::move(segment));
     return !step.removed.empty();
   }
-  RetentionPlan plan(Duration time, bool disk_full = false) const {
-    return plan_retention({{arc, &retained}}, policy, mebibyte, start + time, disk_full);
+  RetentionPlan plan(Duration time, const std::set<BucketHash>& shed = {}) const {
+    return plan_retention({{arc, &retained}}, policy, mebibyte, start + time, shed);
   }
   DotSet unrelated_to(const char* bucket) const {
     return summary.unrelated_to(bucket_hash(bucket));
@@ -112,8 +112,8 @@ TEST_CASE("a full disk sheds the oldest rows of a large history, and spares a sm
   Log log;
   log.release(1, "quiet", 0s);
   for (int i = 2; i <= 9; ++i) log.release(i, "day", i * 1s, 200'000);
-  CHECK(log.plan(1min).removals.empty());
-  const RetentionPlan plan = log.plan(1min, true);
+  CHECK(log.plan(1min, {bucket_hash("busy")}).removals.empty());
+  const RetentionPlan plan = log.plan(1min, {bucket_hash("quiet"), bucket_hash("day")});
   REQUIRE(plan.removals.size() == 1);
   CHECK(plan.removals[0].dots.contains(dot(n0, 2)));
   CHECK(plan.removals[0].buckets == std::set{bucket_hash("day")});

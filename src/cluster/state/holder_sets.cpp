@@ -80,6 +80,23 @@ bool may_hide_write(const View& view, NodeId replica, const std::set<NodeId>& si
   return false;
 }
 
+bool can_acknowledge_alone(const View& view, std::string_view bucket,
+                           const std::set<NodeId>& nodes) {
+  for (ring::Arc arc = 0; !nodes.empty() && arc < view.ring().arc_count(); ++arc) {
+    const ArcPlacement placed = placement_of(view, bucket, arc);
+    const BucketProperties& properties = *placed.bucket;
+    for (const std::span<const NodeId> part : view.by_region(placed.replicas.writes)) {
+      const auto primaries = static_cast<std::size_t>(
+          std::ranges::count_if(part, [&](NodeId node) { return nodes.contains(node); }));
+      if (primaries >= primary_votes(properties.pw, part.size()) &&
+          (properties.sloppy || primaries >= votes(properties.w, part.size())) &&
+          includes_write_quorum(view, arc, properties, part, nodes))
+        return true;
+    }
+  }
+  return false;
+}
+
 bool would_gain_from_fewer_fallbacks(const View& view) {
   if (!view.supports(Feature::arc_holders) ||
       view.parts().holders.fallback_nodes != FallbackNodes::all)

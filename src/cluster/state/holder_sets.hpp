@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <map>
 #include <set>
+#include <string_view>
 
 namespace ouro::cluster {
 
@@ -26,6 +27,10 @@ std::size_t most_in_one_arc(const View& view, unsigned family, const std::set<No
 /// Whether the `silent` nodes include a bucket's write quorum in some arc of which `replica` is a
 /// replica, so that they may have the only copies of an acknowledged write.
 bool may_hide_write(const View& view, NodeId replica, const std::set<NodeId>& silent);
+
+/// Whether `nodes` meet the write quorums of an eventual bucket in some arc without any other node.
+bool can_acknowledge_alone(const View& view, std::string_view bucket,
+                           const std::set<NodeId>& nodes);
 
 /// Whether FallbackNodes::n would leave some node of a region out of the holders of a default arc.
 bool would_gain_from_fewer_fallbacks(const View& view);

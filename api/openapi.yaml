@@ -1210,6 +1210,7 @@ paths:
                   name: { type: string }
                   configured: { type: boolean }
                   generation: { type: integer, description: Changes when the bucket is dropped or truncated. }
+                  converted_from: { type: integer, description: "The previous generation, if a conversion at feature level 7 has produced this one." }
                   properties: { $ref: "#/components/schemas/PropertiesWanted" }
                   indexes: { type: array, items: { $ref: "#/components/schemas/IndexDefinition" } }
                   tables:

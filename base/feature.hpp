@@ -217,6 +217,8 @@ enum class Feature : std::uint16_t {
   trigger_reports,
   /// The writes of any bucket can be suspended, so that a follower saves them before a drop.
   write_stops,
+  /// Backups record their origin and the lineage of buckets, and a follower takes partial bases.
+  backup_lineage,
 };
 
 /// The lowest level at which `feature` may be used.

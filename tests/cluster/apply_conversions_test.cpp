@@ -39,6 +39,16 @@ TEST_CASE("a conversion ends with a strong bucket, a retry fence and no lock", "
   refused(state, step_of(state, 1, Step::begin));
 }
 
+TEST_CASE("a conversion records its generations from feature level 7 on", "[convert]") {
+  for (const unsigned level : {6U, 7U}) {
+    State state = founded_at(level, 3);
+    take(state, 1, {Step::begin, Step::stage, Step::fence, Step::replace, Step::finish});
+    REQUIRE(state.converted.contains("b") == (level == 7));
+    if (level == 7)
+      CHECK(state.converted.at("b") == ConvertedGenerations{1, bucket(state, "b").generation});
+  }
+}
+
 TEST_CASE("no step of a conversion discards the only complete copy", "[convert]") {
   State state = founded_at(6, 3);
   take(state, 1, {Step::begin, Step::stage});

@@ -144,6 +144,8 @@ std::string backup_bucket_json(const cluster::State& state, const std::string& n
     properties.erase("shard_mib");
   }
   document["properties"] = std::move(properties);
+  if (state.converted.contains(name) && state.converted.at(name).after == generation)
+    document["converted_from"] = state.converted.at(name).before;
   if (const auto indexes = cluster::indexes_of(state, name); !indexes.empty())
     document["indexes"] = Json::parse(index_definitions_json(indexes));
   if (const auto tables = live_tables(state, name); !tables.empty())

@@ -1,5 +1,6 @@
 // The steps of a conversion, and the commands that it excludes. A step works on a copy of the
 // state, so it may fail after it has changed that.
+#include "base/feature.hpp"
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/conversions.hpp"
 #include "cluster/state/edit_basis.hpp"
@@ -134,6 +135,8 @@ Result<Applied> end_conversion(State& state, const std::string& name, const Orig
   }
   if (conversion.step == ConversionStep::revert)
     state.buckets[name].properties.value_max = conversion.original.value_max;
+  if (conversion.replaced && state.converted.contains(name))
+    state.converted[name].after = bucket(state, name).generation;
   state.restore_locks.erase(name);
   state.restore_locks.erase(staging);
   fence_all(state);  // a delayed write of the copy must not follow those of clients
@@ -167,6 +170,8 @@ Result<Applied> continue_conversion(State& state, const ConvertBucket& convert,
   if (!conversion.replaced && !state.strong.contains(name) && has_moved_under(state, convert.lock))
     return refuse(ErrorCode::denied,
                   "the topology changed while bucket " + name + " was copied: repeat the command");
+  if (!conversion.replaced && supports(state.feature_level, Feature::backup_lineage))
+    state.converted[name] = {bucket(state, name).generation};
   conversion.replaced = true;
   extend_fence(state.retry_fences[name], conversion.fence);
   BucketProperties wanted = conversion.target;

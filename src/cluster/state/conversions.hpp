@@ -39,6 +39,14 @@ struct Conversion {
   [[nodiscard]] std::string staging() const { return "converting-" + restore_name(id); }
 };
 
+/// The generations of a bucket before and after its last conversion.
+struct ConvertedGenerations {
+  std::uint64_t before = 0;
+  std::uint64_t after = 0;  ///< 0: the conversion is unfinished.
+
+  bool operator==(const ConvertedGenerations&) const = default;
+};
+
 /// Null unless the bucket is being converted.
 const Conversion* find_conversion(const State& state, std::string_view name);
 /// The bucket that is being converted, if `name` is that one or its staging bucket; otherwise null.

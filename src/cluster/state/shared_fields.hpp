@@ -82,6 +82,8 @@ void fields(auto& io, BucketProperties& v) {
 
 void fields(auto& io, RetryFence& v) { io(v.birth, v.lists_opaque, v.lists_sessions); }
 
+void fields(auto& io, ConvertedGenerations& v) { io(v.before, v.after); }
+
 void fields(auto& io, FollowedBucket& v) { io(v.generation, v.earliest_us, v.latest_us); }
 
 void fields(auto& io, FollowerRecord& v) {

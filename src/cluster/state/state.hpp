@@ -353,7 +353,8 @@ struct State {
   std::map<std::string, Conversion, std::less<>> conversions{};  ///< By bucket.
   ChunkedMap<RetryFence> retry_fences{};  ///< Of the converted buckets, until they are dropped.
   std::optional<FollowerRecord> follower{};
-  std::vector<TriggerReport> triggers{};  ///< In the order of their first reports.
+  std::vector<TriggerReport> triggers{};         ///< In the order of their first reports.
+  ChunkedMap<ConvertedGenerations> converted{};  ///< By bucket, from feature level 7 on.
 
   std::uint32_t arc_count() const { return static_cast<std::uint32_t>(table.owners.size()); }
 };

@@ -208,7 +208,7 @@ void encrypted_members_fields(auto& io, State& state) {
 }
 
 bool has_encryption_or_later(const State& state) {
-  return !state.triggers.empty() ||
+  return !state.triggers.empty() || !state.converted.empty() ||
          std::ranges::any_of(state.members, [](const auto& each) { return each.second.encrypted; });
 }
 
@@ -233,7 +233,10 @@ void autopilot_and_tables_fields(auto& io, State& state) {
        map_of(state.retry_fences, StateLimits::bucket_names, bucket_name_field));
   if (io.trailing(state.follower.has_value() || has_encryption_or_later(state))) io(state.follower);
   if (io.trailing(has_encryption_or_later(state))) encrypted_members_fields(io, state);
-  if (io.trailing(!state.triggers.empty())) io(at_most(state.triggers, StateLimits::triggers));
+  if (io.trailing(!state.triggers.empty() || !state.converted.empty()))
+    io(at_most(state.triggers, StateLimits::triggers));
+  if (io.trailing(!state.converted.empty()))
+    io(map_of(state.converted, StateLimits::bucket_names, bucket_name_field));
 }
 
 Error damaged(const std::string& why) {

@@ -86,6 +86,7 @@ struct RetainedHistory {
   std::uint64_t bytes = 0;
   Duration age{};          ///< Of the oldest change.
   bool cut_short = false;  ///< A bound on bytes removed changes that would still be retained.
+  bool sheddable = false;  ///< A loop has more than history_bytes_spared.
 };
 
 struct RetentionPlan {

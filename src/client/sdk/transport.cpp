@@ -324,10 +324,10 @@ Result<client::Answer> Transport::try_node(const client::Endpoint& node, const R
   Result<net::HttpClientResponse> response = attempt(plan, request).response;
   if (!response) return response.error();
   client::Answer answer = client::read_answer(*std::move(response));
-  if (answer.code == "wrong_cluster" && plan.cluster && !plan.cluster->id.empty())
-    return Error{ErrorCode::unreachable,
-                 node.url() + " is not in the cluster that responded first"};
-  return answer;
+  if (answer.code != "wrong_cluster" || !plan.cluster || plan.cluster->id.empty()) return answer;
+  if (request.follows_rebuild)
+    follow_seeds(node, discovery_call(request, std::chrono::steady_clock::now() + plan.timeout));
+  return Error{ErrorCode::unreachable, node.url() + " is not in the cluster that responded first"};
 }
 
 Transport::Liveness Transport::probe(const client::Endpoint& node, Milliseconds timeout,

@@ -65,6 +65,8 @@ struct Request {
   std::string body_key{};  ///< The key by which a transaction is routed.
   /// It fails with cluster_changed once the ClusterIdentity has another generation.
   std::optional<std::uint64_t> generation{};
+  /// For try_nodes(): as with send(), the transport moves on to a cluster that replaced its own.
+  bool follows_rebuild = false;
 
   /// Makes this a write under `key`, or under a session's key if that is empty.
   void make_idempotent(const std::string& key);

@@ -71,7 +71,10 @@ Result<Applied> carry_out(State& state, const ForgetNames& forget, const Origin&
   begin(state);
   for (const std::string& name : open_again)
     state.buckets[name].properties.value_max = BucketProperties().value_max;
-  for (const std::string& name : forget.names) state.buckets.erase(name);
+  for (const std::string& name : forget.names) {
+    state.buckets.erase(name);
+    state.converted.erase(name);
+  }
   return untold(state, count_of(forget.names) + " were forgotten");
 }
 

@@ -14,17 +14,21 @@ from secure_nodes import SecureNodesTest, tool
 
 ROUTE = "/v1/cluster/autopilot"
 SECONDS = 180
-# The disk is empty, or 85% full while the file FULL exists. Syncs block while the file HANGING exists,
-# and are slow while SLOW does.
+# The disk is empty, or 85% full while the file FULL exists, unless that gives its total and its free bytes.
+# Syncs block while the file HANGING exists, and are slow while SLOW does.
 DISK_SOURCE = """
 #define _GNU_SOURCE
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 int statvfs64(const char* path, struct statvfs64* disk) {
-  *disk = (struct statvfs64){.f_bsize = 1 << 30, .f_frsize = 1 << 30, .f_blocks = 100};
-  disk->f_bfree = disk->f_bavail = access(getenv("FULL"), F_OK) == 0 ? 15 : 100;
+  unsigned long total = 100UL << 30, room = total;
+  FILE* full = fopen(getenv("FULL"), "re");
+  if (full && fscanf(full, "%lu %lu", &total, &room) != 2) room = 15UL << 30;
+  if (full) fclose(full);
+  *disk = (struct statvfs64){.f_bsize = 1, .f_frsize = 1, .f_blocks = total, .f_bfree = room, .f_bavail = room};
   return 0;
 }
 int statvfs(const char* path, struct statvfs* disk) { return statvfs64(path, (struct statvfs64*)disk); }

@@ -27,15 +27,16 @@ class Application:
     ledger_type = Registers
     indexed = False  # by the field `group`
     uses_aws_keys = False
-    history = ""  # properties that need feature level 6
+    history = ""  # properties that are set once the bucket has its first data
     mirrored = False
     restorable = False  # to a moment: it has history, and its writes reach a majority in the follower's region
     keys = 100
+    quota = "64GiB"
 
     def __init__(self, cluster, suffix=""):
         self.cluster, self.name = cluster, type(self).__name__.lower() + suffix
         self.rng, self.ledger = random.Random(f"{cluster.options.seed} {self.name}"), self.ledger_type()
-        self.strong, self.watched = "conflict=strong" in self.properties, "watch=true" in self.properties
+        self.strong = "conflict=strong" in self.properties
         # Only strict requests promise that a write replaces the previous one while nodes fail.
         self.consistency = "" if self.strong else "strict"
         self.region, self.calls, self.live_bytes = HOME, [], 0
@@ -49,7 +50,7 @@ class Application:
 
     def deploy(self):
         placement = self.cluster.strong_placement if self.strong else []
-        self.cluster.insist("bucket", "set", self.name, "quota=64GiB", *self.properties.split(), *placement)
+        self.cluster.insist("bucket", "set", self.name, f"quota={self.quota}", *self.properties.split(), *placement)
         self.cluster.add_user(self.name, self.uses_aws_keys)
         self.token = self.cluster.credentials[self.name].get("token")
         self.bucket = self.cluster.client(self.token).bucket(self.name)

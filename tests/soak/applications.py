@@ -5,12 +5,15 @@ import json
 import pathlib
 import subprocess
 import time
+from typing import Any
 
 import checks
 from application import Application, digest, json_digest
+from deployment import Deployment
 from harness import Node, dynamodb, ouro
 from ledger import Counters
 from report import Failure
+from schedule import HOME
 
 TTLS = (None, 20, 3600)
 HISTORY = "history=24h"
@@ -203,20 +206,31 @@ class Orders(Application):
     properties = "conflict=strong type=dynamodb shards=2"
     history = HISTORY
     indexed = uses_aws_keys = restorable = True
+    item_bytes_max = 16 << 10
 
     def aws_keys(self, cluster):
         if self.name not in cluster.credentials:
             cluster.add_user(self.name, aws=True)
         return [cluster.credentials[self.name][part] for part in ("access_key_id", "secret_access_key")]
 
+    def endpoint(self, cluster: Deployment) -> tuple[int, list[str], str, str]:
+        return cluster.balancer.port, self.aws_keys(cluster), cluster.ca_file, f"/v1/dynamodb/{self.name}"
+
     @functools.cache
     def connect(self, cluster):
-        return dynamodb.connect(cluster.balancer.port, self.aws_keys(cluster), cluster.ca_file,
-                                f"/v1/dynamodb/{self.name}")
+        return dynamodb.connect(*self.endpoint(cluster))
 
     def prepare(self):
-        self.table = dynamodb.create_table(self.connect(self.cluster), self.name, {"id": "S"}, {"group": "S"},
-                                           GlobalSecondaryIndexes=[dynamodb.index("by-group", "group")])
+        self.create_table(index_keys={"group": "S"}, GlobalSecondaryIndexes=[dynamodb.index("by-group", "group")])
+
+    def create_table(self, **definition: Any) -> None:
+        def create() -> None:
+            if self.name not in (table.name for table in resource.tables.all()):
+                dynamodb.create_table(resource, self.name, {"id": "S"}, **definition)
+
+        resource = self.connect(self.cluster)
+        self.cluster.retry("a table is created", lambda: self.send(create))
+        self.table = resource.Table(self.name)
 
     def enable_stream(self):
         self.table.reload()
@@ -233,7 +247,7 @@ class Orders(Application):
 
     def step(self):
         key = self.key()
-        item = {"id": key, **self.document(16 << 10)}
+        item = {"id": key, **self.document(self.item_bytes_max)}
         if self.rng.random() < 0.1:
             self.write({key: None}, lambda: self.send(self.table.delete_item, Key={"id": key}))
         else:
@@ -254,19 +268,25 @@ class Orders(Application):
 
 class Reports(Orders):
     """For bursts: a table with 16 MB in items of the largest size."""
-    indexed, keys = False, 40
+    indexed, keys, item_bytes_max = False, 40, 400_000
 
     def prepare(self):
-        def create():
-            if self.name not in (table.name for table in resource.tables.all()):
-                dynamodb.create_table(resource, self.name, {"id": "S"})
-
-        resource = self.connect(self.cluster)
-        self.cluster.retry("a table is created", lambda: self.send(create))
-        self.table = resource.Table(self.name)
+        self.create_table()
         for number in range(self.keys):
-            item = {"id": f"k{number}", "text": self.rng.randbytes(200_000).hex()}
-            self.write({item["id"]: json_digest(item)}, lambda: self.send(self.table.put_item, Item=item))
+            self.put_largest(f"k{number}")
+
+    def put_largest(self, key: str) -> None:
+        item = {"id": key, "text": self.rng.randbytes(self.item_bytes_max // 2).hex()}
+        self.write({key: json_digest(item)}, lambda: self.send(self.table.put_item, Item=item))
+
+
+class Runaway(Reports):
+    """Its items stay within a small quota, while their images fill its stream."""
+    properties = "conflict=strong type=dynamodb shards=1"
+    keys, quota = 4, "5MiB"
+
+    def prepare(self) -> None:
+        self.create_table(**dynamodb.stream())
 
 
 class Imports(Application):
@@ -290,6 +310,17 @@ class Cache(Application):
     def step(self):
         key, value = f"k{len(self.calls)}", self.rng.randbytes(100)
         self.write({key: digest(value)}, lambda: self.bucket.put(key, value))
+
+
+class Thumbnails(Imports):
+    """A cache with one replica, and keys in every arc. Its values are too small for value files."""
+
+    def deploy(self) -> None:
+        self.properties += f" regions={HOME}:1" if len(self.cluster.regions) > 1 else " n=1"
+        super().deploy()
+
+    def prepare(self) -> None:
+        self.load(0)
 
 
 class Votes(Application):

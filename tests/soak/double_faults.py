@@ -1,10 +1,15 @@
 """Events that are two faults in themselves. Each has a round of its own, and otherwise is like those of events.py."""
 import random
+from collections.abc import Callable
 
 import events
 import healing
-from applications import Cache
-from schedule import HOME
+from applications import Cache, Thumbnails
+from deployment import Deployment
+from machine import Machine
+from schedule import HOME, Event
+
+FLIPS = 12  # so that some hit live values in arcs whose only copy of the cache is on the same node
 
 
 def two_deaths(cluster, event, first, second):
@@ -30,6 +35,19 @@ def death_beside_cache(cluster, event, machine):
             cluster.expect("the cluster heals beside w=1", lambda: healing.not_rebuilt(cluster, machine))
             healing.expect_refusal(cluster, "marked")
     return finish
+
+
+def corruption_beside_cache(cluster: Deployment, event: Event, machine: Machine) -> Callable[[], None]:
+    """A bucket with n=1 must neither stop the repair of the others, nor lose a key to it."""
+    def flip() -> object:
+        return machine.flip_bit(rng.choice(machine.finished_files("data", ".val")), rng)
+
+    rng, cache = random.Random(event.seed), Thumbnails.for_event(cluster, event)
+    cluster.insist("node", "compact", machine.name)
+    with cluster.outage(machine.name):
+        events.wait_repaired(cluster, {machine: [cluster.retry("a bit flips", flip) for _ in range(FLIPS)]})
+    cache.check_and_drop()
+    return lambda: events.acknowledge_corruption(cluster, machine)
 
 
 def two_replicas(cluster, rng):

@@ -7,13 +7,15 @@ import random
 import shutil
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 import checks
 import healing
 import network
-from deployment import LINK, Deployment
+from deployment import LINK, MEMTABLE_MIB, Deployment
 from harness import tool
+from machine import Machine
+from report import Repeater
 from schedule import HOME, REMOTE, Event
 
 DOWN = "node_down|node_silent"
@@ -46,6 +48,23 @@ def dead(cluster, event, machine):
     if not cluster.round.resizes:
         cluster.expect_reported("cluster", "cluster_shrunk")
     grow(cluster, event, machine)
+
+
+@contextlib.contextmanager
+def small_disks(cluster: Deployment, free_mib: float, *machines: Machine) -> Iterator[None]:
+    """For the block, the disks shrink until so much is free."""
+    def measure() -> None:
+        for machine, capacity in zip(machines, capacities):
+            machine.report_space(capacity)
+
+    capacities = [machine.used_bytes() + int(free_mib * checks.MIB) for machine in machines]
+    meter = Repeater(cluster.report, "the disks are measured", measure, 0.2)
+    try:
+        yield
+    finally:
+        meter.stop()
+        for machine in machines:
+            machine.space.unlink()
 
 
 def hold_fault(cluster, event, subject, pattern):
@@ -156,6 +175,14 @@ def hung_disk(cluster, event, machine):
         hold_fault(cluster, event, machine.name, "storage_failed")
         cluster.expect("a node whose disk hangs is taken out", lambda: healing.not_taken_out(cluster, machine))
         machine.hanging.unlink()
+        cluster.wait_ready(machine)
+
+
+def full_disk(cluster: Deployment, event: Event, machine: Machine) -> None:
+    """Less than the node's reserve is free, which is at least two memtables."""
+    with cluster.outage(machine.name):
+        with small_disks(cluster, 1.5 * MEMTABLE_MIB, machine):
+            hold_fault(cluster, event, machine.name, "is full")
         cluster.wait_ready(machine)
 
 

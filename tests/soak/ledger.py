@@ -69,6 +69,12 @@ class Registers(Ledger):
                 values.add(None)
         return values
 
+    def check_history(self, puts: set[tuple[str, str]], began: float) -> list[str]:
+        """The problems of a history with these keys and values, whose reader started at `began`."""
+        return [f"the history lacks the write of {write.value} to {key}"
+                for key, writes in list(self.writes.items()) for write in writes
+                if write.acknowledged < began and write.value is not None and (key, write.value) not in puts]
+
 
 class Counters(Ledger):
     """Keys whose writes add up, each at most once."""

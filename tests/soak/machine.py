@@ -49,9 +49,9 @@ class Machine(Process):
         self.url, self.peer = f"https://{self.host}:{self.node.port}", f"{self.host}:{self.node.port + 1}"
         self.arguments[self.arguments.index("--loops") + 1] = str(checks.LOOPS)
         self.volume, self.hanging, self.slow = (root / f"{name}.{suffix}" for suffix in ("volume", "hanging", "slow"))
-        self.skew = root / f"{name}.skew"
+        self.skew, self.space = root / f"{name}.skew", root / f"{name}.space"
         self.environment = {"OURO_BIND": self.host, "OURO_REGION": region, "HANGING": self.hanging, "SLOW": self.slow,
-                            "FULL": root / f"{name}.full", "SKEW": self.skew}
+                            "FULL": self.space, "SKEW": self.skew}
         self.mutex = threading.RLock()  # guards `process`
         self.connections = threading.local()
         self.serving = self.may_exit = False
@@ -67,6 +67,19 @@ class Machine(Process):
     def set_skew(self, seconds):
         with self.skew.open("r+b") as file:  # truncating it would crash the node
             file.write(struct.pack("l", seconds))
+
+    def used_bytes(self) -> int:
+        used = 0
+        for path in self.directory.glob("*/*"):
+            with contextlib.suppress(FileNotFoundError):  # a compaction has just deleted it
+                used += path.stat().st_blocks * 512
+        return used
+
+    def report_space(self, capacity: int) -> None:
+        """The node sees what its present files leave of a disk of this size. Writes beyond that still succeed."""
+        draft = self.space.with_suffix(".draft")
+        draft.write_text(f"{capacity} {max(capacity - self.used_bytes(), 0)}")
+        draft.replace(self.space)
 
     def mount(self):
         tool("mount", "--bind", self.volume, self.directory)

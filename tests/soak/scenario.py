@@ -9,6 +9,7 @@ import events
 import healing
 import tenant_events
 from backups import Backups
+from bystander import Invoices, Notes
 from deployment import MEMORY_MIB, MEMTABLE_MIB, Deployment
 from follower import Follower
 from mirrors import TIMEOUT_SECONDS, Mirror, following
@@ -29,7 +30,8 @@ def event_function(kind):
 class Scenario:
     def __init__(self, cluster, plan):
         self.cluster, self.plan, self.options, self.report = cluster, plan, cluster.options, cluster.report
-        self.applications = [applications.ALL[name](cluster) for name in self.options.applications]
+        self.bystanders = [Notes(cluster), Invoices(cluster)]
+        self.applications = [applications.ALL[name](cluster) for name in self.options.applications] + self.bystanders
         self.backups = Backups(cluster)
         self.follower, self.consumers = None, []  # the consumers are the follower and the trigger
 
@@ -37,12 +39,11 @@ class Scenario:
         """Only a failed set-up ends the run. A cluster that does not heal ends the rounds."""
         cluster = self.cluster
         self.deploy()
-        mirrors = [Mirror(each) for each in self.applications if each.watched]
+        self.enable_history()
+        mirrors = [Mirror(each) for each in self.applications if each.mirrored]
         if self.options.upgrade_from:
             with following(cluster, mirrors), cluster.repeating(*self.workloads(), self.backup_job()):
                 self.upgrade()
-        self.enable_history()
-        mirrors += [Mirror(each) for each in self.applications if each.mirrored and not each.watched]
         paused = self.new_mirrors()
         for mirror in paused:
             mirror.catch_up("completes its first copy")
@@ -134,7 +135,7 @@ class Scenario:
             if each.history:
                 self.cluster.insist("bucket", "set", each.name, *each.history.split())
                 self.cluster.set_role(each.name, "history")  # its mirror reads values older than ten minutes
-            if isinstance(each, applications.Orders):
+            if each.name == "orders":
                 self.consumers.append(Trigger(self.cluster, each))
         self.cluster.wait_redundant()
         if restorable := [each for each in self.applications if each.restorable]:
@@ -221,6 +222,9 @@ class Scenario:
     def check_data(self, region=None):
         """While an application writes, only its own region is sure to have all its writes."""
         in_parallel(lambda each: each.verify(self.cluster, region or each.region), self.applications)
+        for each in self.bystanders:
+            what = f"{each.name} keeps its history"
+            self.report.guard(what, lambda: self.report.check(what, self.cluster.retry(what, each.history_problems)))
 
     def check_mirrors(self, mirrors):
         for mirror in mirrors:

@@ -7,14 +7,18 @@ HOME, REMOTE = "eu", "us"
 TABLE_SHARDS = (2, 4, 8)  # in each third of a run
 DESTRUCTIVE = ("death", "wiped_volume", "late_volume", "flipped_bit")
 RESIZING = ("grow", "shrink")
-DOUBLE = ("two_deaths", "death_beside_cache", "two_bad_values", "bad_value_and_death")
+DOUBLE = ("two_deaths", "death_beside_cache", "two_bad_values", "bad_value_and_death", "corruption_beside_cache")
+# Beside a second fault, the replicas with room may be no majority, and a shard may then trim its history.
+ALONE = (*DOUBLE, "full_disk", "runaway_stream")
 UNTARGETED = ("key_rotation", "full_quota", "heavy_tenant", "region_cut", "two_bad_values", "bad_value_and_death",
-              "replaced_destination")
+              "replaced_destination", "runaway_stream")
 # The remote region has only as many nodes as replicas, so it cannot lose one. Cut off, it cannot correct a clock.
-AT_HOME = ("death", "shrink", "two_deaths", "death_beside_cache", "blocked_port", "burst", "clock_skew")
-KINDS = (*DOUBLE, *DESTRUCTIVE, *RESIZING, "key_rotation", "full_quota", "heavy_tenant", "burst", "conversion",
+AT_HOME = ("death", "shrink", "two_deaths", "death_beside_cache", "blocked_port", "burst", "clock_skew",
+           "corruption_beside_cache")
+KINDS = (*ALONE, *DESTRUCTIVE, *RESIZING, "key_rotation", "full_quota", "heavy_tenant", "burst", "conversion",
          "replaced_destination", "region_cut", "slow_disk", "hung_disk", "crash_loop", "cut", "blocked_port",
          "clock_skew", "rolling_restart")
+FULL_SECONDS = ROUND_SECONDS * ((len(KINDS) + len(ALONE) + 1) // 2)  # the shortest run that has every kind
 
 
 @dataclasses.dataclass(frozen=True)
@@ -51,7 +55,7 @@ class Schedule:
 
 
 def may_overlap(one, other):
-    if one == other or one in DOUBLE or other in DOUBLE:
+    if one == other or one in ALONE or other in ALONE:
         return False
     return not any(one in group and other in group for group in (DESTRUCTIVE, RESIZING))
 

@@ -24,7 +24,8 @@ from scenario import Scenario
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="if even, two regions (random)")
-    parser.add_argument("--seconds", type=int, default=900, help=f"one round for every {schedule.ROUND_SECONDS} (900)")
+    parser.add_argument("--seconds", type=int, default=schedule.FULL_SECONDS,
+                        help=f"one round for every {schedule.ROUND_SECONDS} ({schedule.FULL_SECONDS})")
     parser.add_argument("--events", nargs="+", choices=schedule.KINDS, default=schedule.KINDS, metavar="KIND",
                         help=f"draw only these of: {', '.join(schedule.KINDS)}")
     parser.add_argument("--applications", nargs="+", choices=applications.ALL, default=applications.ALL,

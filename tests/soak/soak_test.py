@@ -12,10 +12,10 @@ from report import Repeater, Report
 
 
 class Schedules(unittest.TestCase):
-    plans = [schedule.draw(seed, 900) for seed in range(200)]
+    plans = [schedule.draw(seed, schedule.FULL_SECONDS) for seed in range(200)]
 
     def test_the_seed_determines_the_schedule(self):
-        self.assertEqual(schedule.draw(7, 900), self.plans[7])
+        self.assertEqual(schedule.draw(7, schedule.FULL_SECONDS), self.plans[7])
         self.assertNotEqual(self.plans[5], self.plans[7])
 
     def test_a_full_run_has_every_event_and_every_doubling(self):
@@ -27,7 +27,7 @@ class Schedules(unittest.TestCase):
 
     def test_two_events_overlap_on_different_nodes_and_at_most_one_destroys_data(self):
         for events in (each.events for plan in self.plans for each in plan.rounds):
-            if events[0].kind in schedule.DOUBLE:
+            if events[0].kind in schedule.ALONE:
                 self.assertEqual(len(events), 1)
                 continue
             one, other = events
@@ -82,6 +82,12 @@ class Ledgers(unittest.TestCase):
         self.assert_accepts(ledger, [1])
         self.assert_accepts(ledger, [None, 1], Read(50, 51, restored=120))
         self.assert_accepts(ledger, [None], Read(120 + EXPIRY_SLACK, 999))
+
+    def test_a_history_must_have_each_put_that_was_acknowledged_before_its_read(self) -> None:
+        ledger = self.written(Registers(), "a", None, "b", "c")
+        ledger.begin("k", "unknown", 32)
+        self.assertEqual(ledger.check_history({("k", "a"), ("k", "b")}, 35), [])
+        self.assertTrue(ledger.check_history({("k", "b"), ("k", "c")}, 35))
 
     def test_lost_and_repeated_adds_fail(self):
         ledger = self.written(Counters(), 5, -2)

@@ -7,12 +7,15 @@ import time
 
 import checks
 import events
-from applications import Imports, Reports, Votes
+from applications import Imports, Reports, Runaway, Votes
 from burst_clients import VALUES, in_process, item_reader, value_reader
+from deployment import Deployment
 from harness import OURO, ouro
 from report import in_parallel
+from schedule import Event
 
 BURST_CLIENTS = checks.CONNECTIONS_MAX // 2  # of each of the two kinds
+SMALL_DISK_MIB = 150  # free when a runaway stream begins
 
 
 def full_quota(cluster, event):
@@ -40,6 +43,18 @@ def heavy_tenant(cluster, event):
     imports = Imports.for_event(cluster, event)
     in_parallel(imports.load, range(4))
     return imports.check_and_drop
+
+
+def runaway_stream(cluster: Deployment, event: Event) -> None:
+    """A stream gets more than the disks have room for: two images of each write, which compress to half at best."""
+    runaway = Runaway.for_event(cluster, event)
+    with events.small_disks(cluster, SMALL_DISK_MIB, *cluster.running()):
+        for _ in range(SMALL_DISK_MIB * checks.MIB // runaway.item_bytes_max):
+            runaway.put_largest(runaway.key())
+            if runaway.calls[-1].error:  # the run has failed
+                break
+        time.sleep(event.seconds)
+    runaway.check_and_drop()
 
 
 def burst(cluster, event, machine):

@@ -249,6 +249,7 @@ Task<void> Control::hand_over() {
 Task<void> Control::close() {
   closing_ = true;
   peer_monitor_.stop();
+  encryption_reporter_.stop();
   registering_->wake();
   // First, for the others wait for what they asked of it.
   co_await metadata_.close();
@@ -259,6 +260,7 @@ Task<void> Control::close() {
   co_await steward_.close();
   co_await liveness_.close();
   co_await peer_monitor_.close();
+  co_await encryption_reporter_.close();
   co_await nursery_.close();
 }
 
@@ -373,6 +375,7 @@ void Control::sample_transfers() {
 }
 
 void Control::state_changed() {
+  encryption_reporter_.wake();
   const std::shared_ptr<const cluster::State> state = metadata_.state();
   if (!state) return;
   adopt(*state);
@@ -541,6 +544,24 @@ Task<WorkerStep> Control::monitor_peers() {
   if (fence_.is_registered() && keys_.is_stale()) nursery_.spawn(keys_.record_own_key());
   if (forget_moved() || !departed_.empty()) set_addresses();
   co_return WorkerStep::idle(look_again);
+}
+
+void Control::set_encrypted(bool encrypted) {
+  if (std::exchange(encrypted_, encrypted) == encrypted) return;
+  encryption_reporter_.wake();
+  encryption_reporter_.start();
+}
+
+Task<WorkerStep> Control::report_encryption() {
+  const cluster::Member* const own = member(*metadata_.state(), self());
+  if (own == nullptr || own->run != parts_.run || own->encrypted == encrypted_ ||
+      !supports(level_, Feature::encryption_reports))
+    co_return WorkerStep::idle(look_again);
+  Clock& clock = parts_.world.control().clock();
+  cluster::Command command{cluster::ReportEncryption{self(), parts_.run, encrypted_},
+                           {"the node itself", clock.wall()}};
+  const auto done = co_await metadata_.propose(std::move(command), clock.now() + registering_time);
+  co_return done ? WorkerStep::progress() : WorkerStep::of(done.error(), look_again);
 }
 
 // A node that was away, or that joins, has a log that names members of long ago: it lets only those

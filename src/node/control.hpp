@@ -63,6 +63,8 @@ class Control final : private PeerHandler {
   void on_autopilot_request(std::function<Task<Message>(Message)> handler) {
     autopilot_ = std::move(handler);
   }
+  /// Has the metadata record, in the background, whether all files of this node are encrypted.
+  void set_encrypted(bool encrypted);
   /// This run may coordinate writes, and is connected to the others: to all, or to most once
   /// `patience` is over, for some may be down.
   bool is_settled(Instant patience) const;
@@ -122,6 +124,7 @@ class Control final : private PeerHandler {
   Task<void> commit_meta(engine::Batch batch);
   Task<void> stop(StopReason reason);
   Task<WorkerStep> monitor_peers();
+  Task<WorkerStep> report_encryption();
   void take_hearsay(const std::vector<PeerAddress>& members);
   void meet(PeerAddress member);
   bool forget_moved();
@@ -155,6 +158,8 @@ class Control final : private PeerHandler {
   /// voters has found each other.
   std::map<NodeId, Moved> moved_;
   FunctionWorker peer_monitor_;
+  FunctionWorker encryption_reporter_{"encryption_reporter", parts_.world.control(),
+                                      [this] { return report_encryption(); }};
   std::unique_ptr<Timer> registering_;  // between two attempts
   Instant begun_{};
   std::optional<Instant> turned_away_at_;
@@ -162,6 +167,7 @@ class Control final : private PeerHandler {
   bool checked_ = false;       // the check at the start has passed
   std::uint32_t level_ = 0;    // the feature level of the last state that was adopted
   bool found_leader_ = false;  // at the start
+  bool encrypted_ = false;
   bool closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above
 };

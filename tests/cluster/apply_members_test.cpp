@@ -7,6 +7,21 @@ namespace {
 
 using namespace testing;
 
+TEST_CASE("a report on encryption holds until the next report or run of its node") {
+  State state = founded(2);
+  const NodeId node(1);
+  const std::uint64_t run = state.members.at(node).run;
+  const auto stored = [&] { return decode_state(encode_state(state))->members.at(node).encrypted; };
+  for (const bool encrypted : {true, false, true}) {
+    done(state, ReportEncryption{node, run, encrypted});
+    CHECK(stored() == encrypted);
+  }
+  done(state, Register{node, registration(101, 2)});
+  CHECK(!stored());
+  CHECK(refused(state, ReportEncryption{node, run, true}).code == ErrorCode::stale_epoch);
+  CHECK(!check_level(command(ReportEncryption{node, run, true}), 6));
+}
+
 TEST_CASE("a founded cluster is at epoch 1, and every founder has a seat") {
   const State state = founded(3);
   CHECK(problems(state).empty());

@@ -86,6 +86,7 @@ Task<Status> EncryptionManager::reload_keys() {
   const std::string before = status_.active_key;
   status_.key_error = loaded ? std::string() : loaded.error().message;
   status_.active_key = active_key_text(*keyring_of(storage_));
+  if (listener_) listener_(api::is_fully_encrypted(status_));
   if (!loaded)
     spdlog::error("msg=\"master keys were not reloaded\" cause={:?}", status_.key_error);
   else if (status_.active_key != before)
@@ -138,6 +139,7 @@ Task<Result<std::vector<NodeFile>>> EncryptionManager::scan() {
   const std::shared_ptr<const Keyring> keyring = keyring_of(storage_);
   files_scanned_ = files->size();
   status_.keys = summarize_key_usage(*files, *keyring);
+  if (listener_) listener_(api::is_fully_encrypted(status_));
   const auto is_current = [&](const NodeFile& each) {
     return each.file.key == keyring->active_id();
   };

@@ -7,7 +7,9 @@
 #include "runtime/world.hpp"
 
 #include <cstddef>
+#include <functional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ouro::node {
@@ -25,6 +27,8 @@ class EncryptionManager final : public Worker {
 
   /// As of the latest scan of the directory.
   const api::EncryptionStatus& status() const { return status_; }
+  /// `listener` gets api::is_fully_encrypted() after every scan and reload.
+  void on_status(std::function<void(bool)> listener) { listener_ = std::move(listener); }
   /// Scans the directory again. If that would take long, only starts the scan.
   Task<void> refresh();
 
@@ -48,6 +52,7 @@ class EncryptionManager final : public Worker {
   const std::string directory_;
   const MasterKeyLoader load_keys_;
   api::EncryptionStatus status_;
+  std::function<void(bool)> listener_;
   std::size_t files_scanned_ = 0;
   unsigned requests_ = 0;           // refreshes and reloads in progress
   bool rewrite_requested_ = false;  // since the running one began

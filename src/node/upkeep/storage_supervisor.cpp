@@ -1,6 +1,7 @@
 #include "node/upkeep/storage_supervisor.hpp"
 
 #include "engine/maintenance.hpp"
+#include "node/control.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 #include "runtime/reply.hpp"
@@ -85,6 +86,7 @@ void StorageSupervisor::monitor(Control& control, NodeId self, std::function<voi
                                       std::move(exit), [this] { publish(); },
                                       std::move(is_cut_off)});
   monitor_->start();
+  encryption_.on_status([&control](bool encrypted) { control.set_encrypted(encrypted); });
 }
 
 Task<Status> StorageSupervisor::load(kv::RepairedNode node, kv::RebuildGate& gate,

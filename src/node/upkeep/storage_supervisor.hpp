@@ -30,7 +30,7 @@ class StorageSupervisor final : public Worker {
   StorageSupervisor(Loop& loop, const Storage& storage, const NodeConfig& config,
                     std::function<Task<bool>()> trim_logs);
 
-  /// Starts a DiskMonitor. Call once `control` has begun.
+  /// Starts a DiskMonitor, and reports the encryption to `control`. Call once that has begun.
   void monitor(Control& control, NodeId self, std::function<void(Error)> exit,
                std::function<bool()> is_cut_off);
   /// See DiskMonitor::faults(). Call after monitor().

@@ -9,7 +9,6 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <map>
 
 namespace ouro::api {
@@ -18,11 +17,11 @@ EncryptionGaps encryption_gaps(const cluster::State& state,
                                const std::vector<NodeDocument>& vitals) {
   EncryptionGaps gaps;
   for (const NodeDocument& document : vitals) {
-    const auto is_lost = [&document](const auto& member) {
-      return member.second.lost && member.second.name == document.node;
-    };
-    if (std::ranges::any_of(state.members, is_lost)) continue;
+    const cluster::Member* const known =
+        cluster::member(state, cluster::member_named(state, document.node).value_or(NodeId{}));
+    if (known != nullptr && known->lost) continue;
     const Json reported = Json::parse(document.text, nullptr, false);
+    if (!reported.is_object() && known != nullptr && known->encrypted) continue;
     if (!reported.is_object())
       gaps.silent.push_back(document.node);
     else if (reported.value("encrypted", Json()) != Json(true))

@@ -17,7 +17,8 @@ struct EncryptionGaps {
   std::vector<std::string> silent{};
 };
 
-/// From the documents "vitals". Members that were declared lost do not count.
+/// From the documents "vitals". Members that were declared lost do not count, and one that does not
+/// respond counts by its last report in the metadata.
 [[nodiscard]] EncryptionGaps encryption_gaps(const cluster::State& state,
                                              const std::vector<NodeDocument>& vitals);
 

@@ -106,12 +106,8 @@ void add_missing_voters(const strong::Report& report, std::vector<api::NodeFault
 
 }  // namespace
 
-std::vector<api::NodeFault> shard_faults(const strong::Report& report, const cluster::View& view,
-                                         const std::string& problem) {
+std::vector<api::NodeFault> shard_faults(const strong::Report& report, const cluster::View& view) {
   std::vector<api::NodeFault> faults;
-  if (!problem.empty())
-    faults.push_back({"shard_storage", "has trouble with its strong buckets: " + problem,
-                      "ouro cluster status"});
   for (const ShardFaultKind& kind : shard_fault_kinds) {
     const auto first = std::ranges::find_if(report.replicas, kind.applies);
     if (first == report.replicas.end()) continue;

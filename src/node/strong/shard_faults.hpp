@@ -5,14 +5,11 @@
 #include "cluster/state/view.hpp"
 #include "strong/report.hpp"
 
-#include <string>
 #include <vector>
 
 namespace ouro::node {
 
-/// At most one fault of each kind, which names one shard and counts the others. `problem` says why
-/// the `strong` database is not in order, if it is not.
-std::vector<api::NodeFault> shard_faults(const strong::Report& report, const cluster::View& view,
-                                         const std::string& problem);
+/// At most one fault of each kind, which names one shard and counts the others.
+std::vector<api::NodeFault> shard_faults(const strong::Report& report, const cluster::View& view);
 
 }  // namespace ouro::node

@@ -62,6 +62,8 @@ Status StrongSupervisor::start() {
 
 Task<void> StrongSupervisor::await_replicas() {
   Clock& clock = parts_.world.control().clock();
+  while (awaits_database() && !worker_.closing())
+    co_await sleep_until(clock, clock.now() + catch_up_poll);
   StartupWait wait(clock.now());
   strong::CatchUp progress{parts_.self};
   const Instant deadline = clock.now() + StartupWait::total_max;
@@ -87,6 +89,11 @@ bool StrongSupervisor::needs_database() const {
   return has_directory_ || std::ranges::any_of(view->parts().strong, [&](const auto& bucket) {
            return std::ranges::any_of(bucket.second.shards, is_here);
          });
+}
+
+// A disk in doubt waits for a metadata leader instead, which readiness does not require.
+bool StrongSupervisor::awaits_database() const {
+  return !attached_ && trust_.doubt == DiskDoubt::none && needs_database();
 }
 
 bool StrongSupervisor::has_work() const {
@@ -331,8 +338,12 @@ strong::Report StrongSupervisor::report() const {
 
 std::vector<api::NodeFault> StrongSupervisor::faults() const {
   if (!has_directory_ && problem_.empty() && !catching_up_ && !grower_.fault()) return {};
-  std::vector<api::NodeFault> faults = shard_faults(loops_.report(), *parts_.metadata.view(),
-                                                    needs_database() ? problem_ : std::string());
+  std::vector<api::NodeFault> faults = shard_faults(loops_.report(), *parts_.metadata.view());
+  if (!problem_.empty() && needs_database())
+    faults.push_back({.code = "shard_storage",
+                      .text = "has trouble with its strong buckets: " + problem_,
+                      .fix = "ouro cluster status",
+                      .blocks_serving = awaits_database()});
   if (catching_up_ && problem_.empty()) faults.push_back(*catching_up_);
   if (const auto& blocked = grower_.fault()) faults.push_back(*blocked);
   return faults;

@@ -59,6 +59,7 @@ class StrongSupervisor {
  private:
   bool has_work() const;
   bool needs_database() const;
+  bool awaits_database() const;
   void note_rollback();
   Task<WorkerStep> step();
   Task<void> await_replicas();

@@ -4,6 +4,7 @@
 #include "engine/maintenance.hpp"
 #include "kv/model/object.hpp"
 #include "kv/storage/tables.hpp"
+#include "node/directory_layout.hpp"
 #include "node/upkeep/key_rotation.hpp"
 #include "node/upkeep/startup_repair.hpp"
 
@@ -82,8 +83,9 @@ engine::Db* Storage::database(std::string_view name) const {
 }
 
 std::vector<engine::Db*> Storage::databases() const {
-  std::vector<engine::Db*> all{meta.get(), data.get(), database("strong")};
-  std::erase(all, nullptr);
+  std::vector<engine::Db*> all;
+  for (const char* const name : database_names)
+    if (engine::Db* const db = database(name)) all.insert(all.begin(), db);  // meta resumes first
   return all;
 }
 

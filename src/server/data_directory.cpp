@@ -2,6 +2,7 @@
 
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
+#include "node/directory_layout.hpp"
 
 #include <fmt/format.h>
 
@@ -51,7 +52,7 @@ void restrict_tree(const std::filesystem::path& top) {
 /// A mistyped --data-dir may hold an unrelated directory named data, which must not be changed.
 bool is_database_directory(const std::filesystem::path& path) {
   std::error_code error;
-  if (path.filename() != "data" && path.filename() != "meta") return false;
+  if (std::ranges::count(node::database_names, path.filename().string()) == 0) return false;
   return std::filesystem::exists(path / "LOCK", error) ||
          std::filesystem::exists(path / "CURRENT", error) || std::filesystem::is_empty(path, error);
 }
@@ -93,23 +94,32 @@ Result<std::vector<std::string>> restrict_data_directory(const std::string& dire
     return Error{ErrorCode::io,
                  fmt::format("cannot list the data directory {}: {}; run as its owner, user {}",
                              directory, error.message(), status.st_uid)};
-  std::vector<std::filesystem::path> databases;
+  std::vector<std::filesystem::path> own;
   std::string unrelated;
   for (const std::filesystem::path& entry : entries) {
     const bool database = is_database_directory(entry);
-    if (database && std::filesystem::is_symlink(entry, error))
+    const std::string name = entry.filename();
+    // Every release has accepted a link in the place of `strong`.
+    if (database && name != "strong" && std::filesystem::is_symlink(entry, error))
       return Error{ErrorCode::denied,
                    entry.string() + " is a symbolic link: move the directory itself here"};
     if (database)
-      databases.push_back(entry);
-    else if (entry.filename() != "lost+found")
-      unrelated = entry.filename();
+      own.push_back(name == "strong" ? entry / "" : entry);  // the slash follows a link
+    else if (!is_new && std::ranges::count(node::other_entry_names, name) > 0)
+      own.push_back(entry);
+    else if (name != "lost+found")
+      unrelated = name;
   }
   if (const std::string why = restrict_top(directory, status, unrelated); !why.empty())
     warnings.push_back(
         fmt::format("{} keeps mode {:04o} because {}; the node's own files are private", directory,
                     status.st_mode & ALLPERMS, why));
-  for (const std::filesystem::path& database : databases) restrict_tree(database);
+  for (const std::filesystem::path& entry : own) {
+    restrict_tree(entry);
+    if (::stat(entry.c_str(), &status) == 0 && (status.st_mode & group_and_other_bits) != 0)
+      warnings.push_back(fmt::format("{} keeps mode {:04o} and owner {}", entry.string(),
+                                     status.st_mode & ALLPERMS, status.st_uid));
+  }
   return warnings;
 }
 

@@ -9,10 +9,10 @@
 namespace ouro::server {
 
 /// Volume managers create the directory with mode 0755, or add group bits to every file at each
-/// mount. This removes group and other permissions from the node's databases, and from `directory`
+/// mount. This removes group and other permissions from the node's entries, and from `directory`
 /// itself if this user owns it and it holds nothing else. Anything that is not the node's is left
 /// unchanged. Returns a warning for each thing that stays open; none if the directory is missing.
-/// Errors: denied if a database is a symbolic link; io if the directory cannot be listed.
+/// Errors: denied if `data` or `meta` is a symbolic link; io if the directory cannot be listed.
 Result<std::vector<std::string>> restrict_data_directory(const std::string& directory);
 
 }  // namespace ouro::server

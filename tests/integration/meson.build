@@ -99,6 +99,7 @@ other_tests = [
   'recover',
   'refusal',
   'request_cost',
+  'restart',
   'routing',
   'scenarios',
   'secure_cluster',

@@ -78,6 +78,7 @@ def rolling_restart(cluster, event, *machines):
     for machine in machines:
         with cluster.outage(machine.name):
             machine.shut_down()
+            tool("chmod", "-R", "g+rwX", machine.directory)  # as Kubernetes does for fsGroup
             machine.launch()
             cluster.wait_ready(machine)
         cluster.insist("hints", "sync", "--quorum", machine.name)

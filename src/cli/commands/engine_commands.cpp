@@ -13,6 +13,7 @@
 #include "engine/offline/inspect.hpp"
 #include "net/disk/posix_file_system.hpp"
 #include "net/os/system_random.hpp"
+#include "node/directory_layout.hpp"
 #include "server/master_keys.hpp"
 
 #include <fmt/format.h>
@@ -156,10 +157,10 @@ int tell_engine_error(FileSystem& files, const EngineCommand& command, const Err
   const std::string& directory = command.directory;
   if (error.code == ErrorCode::not_found && is_node_directory(files, directory)) {
     const char* const word = word_of(command.what);
-    std::string choices = command_line(command, word, directory + "/data") + ", or " +
-                          command_line(command, word, directory + "/meta");
-    if (files.exists(directory + "/strong"))
-      choices += ", or " + command_line(command, word, directory + "/strong");
+    std::string choices;
+    for (const char* const name : node::database_names)
+      if (const std::string path = directory + "/" + name; files.exists(path))
+        choices.append(choices.empty() ? "" : ", or ").append(command_line(command, word, path));
     say_error(directory + " is a node's data directory, which contains several databases",
               "specify one: " + choices);
     return wrong_usage;

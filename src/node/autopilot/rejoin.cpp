@@ -4,6 +4,7 @@
 #include "base/fields.hpp"
 #include "node/bootstrap/identity_rules.hpp"
 #include "node/bootstrap/prober.hpp"
+#include "node/directory_layout.hpp"
 #include "node/join.hpp"
 #include "node/recovery.hpp"
 #include "runtime/coroutine.hpp"
@@ -84,8 +85,8 @@ Status set_databases_aside(FileSystem& files, const std::string& directory,
   if (done) done = files.sync_directory(directory_of(aside));
   if (done && request.mode == cluster::Rejoin::discard_data)
     done = replace_file(files, aside + ".discard", "");
-  for (const char* const database : {"/data", "/strong", "/meta"})
-    if (done) done = move_tree(files, directory + database, aside + database);
+  for (const char* const database : database_names)
+    if (done) done = move_tree(files, directory + "/" + database, aside + "/" + database);
   if (done) done = files.rename(directory + "/rejoin", directory + "/rejoined");
   return done ? files.sync_directory(directory) : done;
 }

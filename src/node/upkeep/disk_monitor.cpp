@@ -2,6 +2,7 @@
 
 #include "cluster/swim/serving.hpp"
 #include "node/control.hpp"
+#include "node/directory_layout.hpp"
 #include "node/upkeep/run_marker.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
@@ -38,7 +39,7 @@ bool has_disk_error(const engine::Health& health) {
 
 engine::Health worst_write_health(const Storage& storage) {
   engine::Health worst;
-  for (const char* const name : {"data", "meta", "strong"}) {
+  for (const char* const name : database_names) {
     const engine::Db* const db = storage.database(name);
     if (db == nullptr) continue;
     engine::Health health = engine::maintenance(*db).health();
@@ -148,7 +149,7 @@ std::string DiskMonitor::check_failure() {
 
 void DiskMonitor::check_stalls() {
   bool stalled = false;
-  for (const char* const name : {"data", "meta", "strong"}) {
+  for (const char* const name : database_names) {
     const engine::Db* const db = parts_.storage.database(name);
     if (db == nullptr) continue;
     StallDetector& detector = stalls_[name];

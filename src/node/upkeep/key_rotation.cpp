@@ -1,15 +1,13 @@
 #include "node/upkeep/key_rotation.hpp"
 
 #include "engine/maintenance.hpp"
+#include "node/directory_layout.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 namespace ouro::node {
 namespace {
-
-constexpr std::array database_directories{"meta", "data", "strong"};
 
 Error key_in_use(MasterKeyId id, const std::string& use) {
   return {ErrorCode::denied,
@@ -20,7 +18,7 @@ Error key_in_use(MasterKeyId id, const std::string& use) {
 }  // namespace
 
 Status check_node_keys(FileSystem& disk, const std::string& directory, const Keyring& keyring) {
-  for (const char* const database : database_directories)
+  for (const char* const database : database_names)
     if (Status checked = engine::check_master_keys(disk, directory + "/" + database, keyring);
         !checked)
       return checked;
@@ -29,7 +27,7 @@ Status check_node_keys(FileSystem& disk, const std::string& directory, const Key
 
 Result<std::vector<NodeFile>> list_node_files(FileSystem& disk, const std::string& directory) {
   std::vector<NodeFile> all;
-  for (const char* const database : database_directories) {
+  for (const char* const database : database_names) {
     auto files = engine::list_stored_files(disk, directory + "/" + database);
     if (!files) return files.error();
     for (engine::StoredFile& file : *files) all.push_back({database, std::move(file)});
@@ -90,7 +88,7 @@ Status rewrite_stored_file(engine::EncryptedFileSystem& files, engine::Db& db,
 }
 
 Status sync_node_directories(FileSystem& disk, const std::string& directory) {
-  for (const char* const database : database_directories) {
+  for (const char* const database : database_names) {
     const std::string path = directory + "/" + database;
     if (!disk.exists(path)) continue;
     if (Status synced = disk.sync_directory(path); !synced) return synced;

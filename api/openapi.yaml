@@ -540,7 +540,7 @@ paths:
                 properties:
                   bucket: { type: string }
                   history: { type: integer, description: "Seconds; 0 if unset." }
-                  history_mib: { type: integer }
+                  history_mib: { type: integer, description: "The limit in effect, rounded up. A lack of disk space lowers it." }
                   <<: &log_extent
                     oldest: { $ref: "#/components/schemas/Time" }
                     bytes: { type: integer }
@@ -2649,7 +2649,7 @@ components:
         require_context: { type: boolean, description: A write to an existing key must have an Ouro-Context. }
         watch: { type: boolean, description: Whether the bucket can be watched. }
         history: { type: integer, minimum: 0, description: "Seconds for which changes are kept: 600 to 35 days in a strong bucket, or to one day in others; 0 unsets it. Turns watch on. This and the next three need feature level 6, and are reported only if set." }
-        history_mib: { type: integer, minimum: 0, maximum: 1048576, description: "Bounds the retained changes of each shard, or of an eventual bucket on each node. 0: 8192 with history, otherwise 256." }
+        history_mib: { type: integer, minimum: 0, maximum: 1048576, description: "Bounds the retained changes of each shard, or of an eventual bucket on each node. 0: 8192 with history or a stream, otherwise 256." }
         old_values: { type: boolean, description: The changes of a strong bucket keep what they replaced. Turns watch on. }
         aws_settings: { enum: [enforce, record], description: "For type dynamodb: record accepts a table's encryption and recovery settings even if the cluster does not meet them." }
         ttl: { type: integer, minimum: 0, description: "The TTL in seconds of writes without Ouro-TTL; 0 means no expiry." }

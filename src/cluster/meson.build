@@ -96,6 +96,7 @@ cluster_cold = {
     'planning/refusal_text.cpp',
     'state/autopilot_state.cpp',
     'apply/apply_triggers.cpp',
+    'log_limits.cpp',
   ),
 }
 

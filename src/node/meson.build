@@ -64,6 +64,7 @@ node_cold = {
     'autopilot/mark_keeper.cpp',
     'autopilot/rejoin.cpp',
     'autopilot/rejoin_cleaner.cpp',
+    'upkeep/retention_monitor.cpp',
   ),
 }
 

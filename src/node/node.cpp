@@ -34,6 +34,7 @@
 #include "node/storage.hpp"
 #include "node/strong/strong_supervisor.hpp"
 #include "node/upkeep/directory_monitor.hpp"
+#include "node/upkeep/retention_monitor.hpp"
 #include "node/upkeep/storage_supervisor.hpp"
 #include "node/usage_monitor.hpp"
 #include "node/worker_reports.hpp"
@@ -405,6 +406,8 @@ class Node::Impl {
     supervisor_.provide(documents);
     usage_monitor_.emplace(UsageMonitor::Parts{world_.loop(0), documents, control_->metadata(),
                                                usage_, identity_->node});
+    retention_.emplace(RetentionMonitor::Parts{world_.loop(0), documents, *control_, *storage_.data,
+                                               *repair_, strong_->loops()});
   }
 
   kv::RepairLimits repair_limits() const {
@@ -477,6 +480,7 @@ class Node::Impl {
 
   Task<void> observe() {
     observatory_->start();
+    retention_->start();
     co_await usage_monitor_->start();
   }
 
@@ -514,6 +518,7 @@ class Node::Impl {
     co_await supervisor_.close();
     co_await directory_monitor_.close();
     if (scrub_) co_await scrub_->close();
+    if (retention_) co_await on_executor(world_.loop(0).executor(), retention_->close());
     if (usage_monitor_) co_await on_executor(world_.loop(0).executor(), usage_monitor_->close());
     if (observatory_) {
       Task<void> closed = on_executor(world_.loop(0).executor(), observatory_->close());
@@ -559,6 +564,7 @@ class Node::Impl {
   std::optional<Autopilot> autopilot_;
   std::optional<RejoinCleaner> cleaner_;
   std::optional<UsageMonitor> usage_monitor_;
+  std::optional<RetentionMonitor> retention_;
   std::optional<SelfCheck> self_check_;
   StorageSupervisor supervisor_;
   DirectoryMonitor directory_monitor_;

@@ -65,6 +65,15 @@ class Streams(DynamoDBTest):
         return [each["text"] for each in self.cluster.nodes[0].ask("GET", "/v1/overview").json()["advice"]
                 if each["code"] == "table_setting_unmet" and table.name in each["text"]]
 
+    def test_the_history_route_reports_the_limit_of_a_stream(self):
+        def limit():
+            return self.cluster.nodes[0].ask("GET", "/v1/history/limit").json().get("history_mib")
+
+        self.use_bucket("limit")
+        wait_until(lambda: limit() == 256, 30, "the limit without a stream")
+        self.arn_of(self.table({"id": "S"}, "limit", **stream("KEYS_ONLY")))
+        self.assertEqual(limit(), 8192)
+
     def test_each_view_has_its_images_and_only_changes_have_records(self):
         self.use_bucket("views")
         key = {"id": b"\0:/\xff", "at": decimal.Decimal("-1.5")}

@@ -14,6 +14,7 @@ suites += {'shards': [
     'first_copy_test.cpp',
     'doubling_test.cpp',
     'moves_test.cpp',
+    'retention_test.cpp',
     'operations_test.cpp',
     'slot_loader_test.cpp',
     'waiters_test.cpp',

@@ -30,6 +30,8 @@ struct ShardFaults {
   bool paced = false;  ///< Background work waits for the next tick after each batch.
   Status writable{};
   std::size_t disk_room = SIZE_MAX;  ///< In bytes, for each write.
+  bool out_of_space = false;
+  std::uint64_t log_limit = UINT64_MAX;
   std::string corrupt{};  ///< Of a row that contains this text, a get can read only the head.
 };
 
@@ -94,6 +96,8 @@ class FakeTerm final : public Leadership {
   Ticket write(std::vector<RowChange> changes) override;
   Ticket proposed() const override { return proposed_; }
   Status writable() const override { return parts_.faults.writable; }
+  bool is_out_of_space() const override { return parts_.faults.out_of_space; }
+  std::uint64_t log_limit() const override { return parts_.faults.log_limit; }
   bool has_room_for(std::size_t bytes) const override { return bytes <= parts_.faults.disk_room; }
   void confirm(UniqueFunction<void()> done) override { confirmations_.push_back(std::move(done)); }
   void offload(Job job, UniqueFunction<void()> done) override;

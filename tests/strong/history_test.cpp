@@ -142,14 +142,19 @@ TEST_CASE("the size limit drops the oldest changes, which is reported while they
   CHECK(bucket.stored_bytes() + bucket.status().bytes == 0);
 }
 
-TEST_CASE("a full disk takes history in steps", "[history]") {
+TEST_CASE("history yields to a limit for disk space, and not to the full disk of its leader",
+          "[history]") {
   HistoryBucket bucket;
   for (int put = 0; put < 12; ++put) bucket.put("k", std::string(strong_value_size_max, 'x'));
   bucket.faults(0).writable = Error{ErrorCode::no_space, "the disk is full"};
+  bucket.pass(5s);
+  CHECK(bucket.status().first == 1);
+  bucket.faults(0).log_limit = 7 * strong_value_size_max;
   bucket.pass({});
   CHECK(bucket.status().first == 10);
   CHECK(bucket.status().is_short);
   CHECK(state_of(bucket.start(txn_of({remove_op("k")}))) == "ok");
+  bucket.faults(0).log_limit = 0;
   bucket.pass(5s);
   CHECK(bucket.stored_bytes() == 0);
 }
@@ -160,6 +165,7 @@ TEST_CASE("a delete on a full disk does not write its value again", "[history]")
   const FeedPosition before = bucket.position();
   const std::uint64_t bytes = bucket.stored_bytes();
   SECTION("if it is full already") {
+    bucket.faults(0).out_of_space = true;
     bucket.faults(0).writable = Error{ErrorCode::no_space, "the disk is full"};
   }
   SECTION("if the value would fill it") { bucket.faults(0).disk_room = 50'000; }
@@ -167,6 +173,16 @@ TEST_CASE("a delete on a full disk does not write its value again", "[history]")
   CHECK(bucket.stored_bytes() < bytes + 1000);
   CHECK(bucket.status().is_short);
   CHECK(state_of(bucket.poll(before)) == "cursor_too_old");
+}
+
+TEST_CASE("a full leader keeps old values while a majority has room", "[history]") {
+  HistoryBucket bucket;
+  bucket.put("k", "old");
+  const FeedPosition before = bucket.position();
+  bucket.faults(0).writable = Error{ErrorCode::no_space, "the disk is full"};
+  CHECK(state_of(bucket.start(txn_of({remove_op("k")}))) == "ok");
+  CHECK(!bucket.status().is_short);
+  CHECK(state_of(bucket.poll(before)) == "ok");
 }
 
 TEST_CASE("a time leads to the position before it, unless changes after it are gone", "[history]") {

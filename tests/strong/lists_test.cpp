@@ -142,6 +142,8 @@ TEST_CASE("each event has the value that it wrote, until a full disk needs the s
   CHECK(!got<Events>(bucket.start(0, PollCall{start})).groups.at(0).events.at(0).value);
 
   bucket.faults(0).writable = Error{ErrorCode::no_space, "the disk is full"};
+  bucket.faults(0).out_of_space = true;
+  bucket.faults(0).log_limit = 0;
   bucket.advance(300ms);
   CHECK(bucket.count(0, RowKind::values) == 0);
   CHECK(state_of(bucket.start(0, PollCall{start, "k", 0, true})) == "cursor_too_old");

@@ -357,6 +357,7 @@ TEST_CASE("a logged pin ends and leaves no rows", "[rounds]") {
   SECTION("with a forced recovery") { bucket.recover(std::nullopt); }
   SECTION("on a full disk, where its leader still serves it") {
     bucket.faults(0).writable = Error{ErrorCode::no_space, "the disk is full"};
+    bucket.faults(0).out_of_space = true;
     CHECK(state_of(bucket.start(txn_of({remove_op("a")}))) == "ok");
     CHECK(bucket.contents(cut).at("a") == "old");
     bucket.change_leader(0);

@@ -3,11 +3,14 @@
 #include "api/http/json_parts.hpp"
 #include "api/http/routes.hpp"
 #include "api/strong/strong_call.hpp"
+#include "cluster/log_limits.hpp"
 #include "cluster/state/strong_bucket.hpp"
+#include "cluster/state/tables.hpp"
 #include "kv/model/bucket_tag.hpp"
 #include "kv/repair/desk.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/time_text.hpp"
+#include "strong/model/log/retention.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -47,6 +50,31 @@ void put_replica_log(Json& document, const kv::RetainedHistory& log, WallTime no
   put_log_extent(document, {.oldest = oldest, .bytes = log.bytes, .is_short = log.cut_short});
 }
 
+bool has_readable_stream(const cluster::TableSet* tables, WallTime now) {
+  const auto is_readable = [now](const cluster::SharedTable& table) {
+    return table->stream && !cluster::has_expired(*table->stream, now / 1000);
+  };
+  return tables != nullptr && (std::ranges::any_of(tables->ended_streams, is_readable) ||
+                               std::ranges::any_of(tables->by_name, [&](const auto& each) {
+                                 return is_readable(each.second);
+                               }));
+}
+
+/// The lowest limit on any of the bucket's logs, rounded up.
+std::uint64_t history_limit_mib(const Call& call, const cluster::View& view) {
+  const std::string& name = call.name.bucket;
+  const cluster::BucketProperties& bucket = view.bucket(name);
+  const bool streams = has_readable_stream(view.tables(name), call.services.clock.wall());
+  std::uint64_t bytes =
+      streams ? strong::bytes_limit(bucket.history_mib, true) : bucket.history_bytes();
+  const cluster::StrongBucket* const sharded = view.strong(name);
+  const std::uint64_t id = sharded != nullptr ? sharded->first_era : kv::bucket_hash(name);
+  if (const auto limits = call.services.metadata.log_limits())
+    for (const auto& [log, limit] : limits->logs)
+      if (log.bucket == id) bytes = std::min(bytes, limit.when_full);
+  return (bytes + (1U << 20) - 1) >> 20;
+}
+
 }  // namespace
 
 Task<HttpResponse> get_bucket_history(Call call) {
@@ -55,7 +83,7 @@ Task<HttpResponse> get_bucket_history(Call call) {
   Json document;
   document["bucket"] = call.name.bucket;
   document["history"] = bucket.history_seconds;
-  document["history_mib"] = bucket.history_bytes() >> 20;
+  document["history_mib"] = history_limit_mib(call, *view);
   if (const cluster::StrongBucket* const sharded = view->strong(call.name.bucket)) {
     const Checked<strong::Target> target = strong_target(call);
     if (!target) co_return problem_response(target.error(), call.asked);

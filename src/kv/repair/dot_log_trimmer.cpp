@@ -1,6 +1,7 @@
 #include "kv/repair/dot_log_trimmer.hpp"
 
 #include "base/check.hpp"
+#include "cluster/log_limits.hpp"
 #include "engine/reserve.hpp"
 #include "kv/flow/committed.hpp"
 #include "kv/model/exact_difference.hpp"
@@ -229,8 +230,9 @@ Task<Status> DotLogTrimmer::apply_retention() {
   RetainedLogs logs;
   for (const auto& [arc, owned] : arcs_.all()) logs[arc] = &owned.ledger.retained;
   std::set<BucketHash> shed;
-  if (engine::reserve_of(parts_.db).in_use)
-    for (const auto& [bucket, history] : history_) shed.insert(bucket);
+  if (const auto limits = parts_.metadata.log_limits())
+    for (const auto& [log, limit] : limits->logs)
+      if (log.node == parts_.self && limit.measured > limit.when_full) shed.insert(log.bucket);
   RetentionPlan plan = plan_retention(logs, policy(), parts_.limits.log_bytes, now, shed);
   history_ = std::move(plan.remaining);
   for (const auto& [bucket, until] : plan.short_until) short_until_[bucket] = until;

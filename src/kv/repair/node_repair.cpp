@@ -71,6 +71,7 @@ void add(RepairStatus& all, RepairStatus some) {
     history.bytes += part.bytes;
     history.age = std::max(history.age, part.age);
     history.cut_short = history.cut_short || part.cut_short;
+    history.sheddable = history.sheddable || part.sheddable;
   }
   add(all.held_back, some.held_back);
   add(all.scrub, std::move(some.scrub));

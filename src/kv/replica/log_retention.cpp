@@ -143,6 +143,7 @@ RetentionPlan plan_retention(const RetainedLogs& logs, const RetentionPolicy& po
       } else {
         RetainedHistory& history = plan.remaining[bucket];
         history.bytes += bytes;
+        history.sheddable = history.bytes > history_bytes_spared;
         history.age = std::max(history.age, now - segment->first);
       }
     }

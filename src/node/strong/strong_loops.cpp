@@ -169,6 +169,10 @@ Task<void> StrongLoops::close() {
   }
 }
 
+bool StrongLoops::is_disk_full() const {
+  return std::ranges::any_of(hosts_, [](const auto& host) { return host->report()->disk_full; });
+}
+
 strong::Report StrongLoops::report() const {
   strong::Report all;
   for (const auto& host : hosts_) {

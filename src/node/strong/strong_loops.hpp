@@ -84,6 +84,8 @@ class StrongLoops {
   Task<void> retire(Clock& clock, Instant deadline);
   Task<void> close();
   strong::Report report() const;
+  /// Any thread. Whether a host rejects writes for a lack of space.
+  bool is_disk_full() const;
 
  private:
   struct PerLoop;

@@ -468,6 +468,7 @@ void Host::publish_report() {
     published_leaders_.publish(std::make_shared<const std::map<ShardId, NodeId>>(leaders_));
   Report report;
   report.counters = context_.counters;
+  report.disk_full = context_.is_full() && !replicas_.running().empty();
   for (const auto& [id, replica] : replicas_.running()) {
     report.replicas.push_back(replica->report());
     report.log_bytes += replica->core().log().bytes();

@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "cluster/administration.hpp"
+#include "cluster/log_limits.hpp"
 #include "engine/reserve.hpp"
 #include "kv/flow/governor.hpp"
 #include "runtime/post.hpp"
@@ -144,12 +145,22 @@ const GroupSizes* LeaderTerm::group_sizes() const { return replica_.group_sizes(
 
 Status LeaderTerm::writable() const { return replica_.writable(); }
 
+bool LeaderTerm::is_out_of_space() const { return replica_.is_out_of_space(); }
+
+std::uint64_t LeaderTerm::log_limit() const {
+  const auto limits = host_.parts.metadata.log_limits();
+  const cluster::LogId log{facts_.first_era, facts_.shard};
+  if (!limits || !limits->logs.contains(log)) return UINT64_MAX;
+  return is_out_of_space() ? limits->logs.at(log).when_full : limits->logs.at(log).when_low;
+}
+
 // The budget includes the unapplied writes of this loop. Half of the reserve counts as room, so
 // that small writes fit until the disk is full.
 bool LeaderTerm::has_room_for(std::size_t bytes) const {
   constexpr std::uint64_t copies = 4;  // as an entry and as rows, each in the log and in a flush
-  return copies * bytes + host_.leader_budget->used <=
-         engine::headroom_of(host_.db()) + engine::reserve_of(host_.db()).bytes / 2;
+  const std::uint64_t needed = copies * bytes + host_.leader_budget->used;
+  return needed <= engine::headroom_of(host_.db()) + engine::reserve_of(host_.db()).bytes / 2 ||
+         replica_.followers_can_spare(needed);
 }
 
 void LeaderTerm::confirm(UniqueFunction<void()> done) {

@@ -65,6 +65,8 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   Ticket write(std::vector<RowChange> changes) override;
   Ticket proposed() const override { return proposed_; }
   Status writable() const override;
+  bool is_out_of_space() const override;
+  std::uint64_t log_limit() const override;
   bool has_room_for(std::size_t bytes) const override;
   void confirm(UniqueFunction<void()> done) override;
   void offload(Job job, UniqueFunction<void()> done) override;

@@ -2,6 +2,8 @@
 
 #include "base/check.hpp"
 #include "base/feature.hpp"
+#include "cluster/log_limits.hpp"
+#include "raft/quorum.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
 #include "strong/entry_size.hpp"
@@ -379,9 +381,19 @@ bool Replica::is_quiet() const {
 }
 
 Status Replica::writable() const {
-  if (!host_.is_full() && leader_ && !leader_->room()) return leader_->room();
+  if (!host_.is_full() && is_out_of_space()) return leader_->room();
   if (host_.writable && throttled_) return Error{ErrorCode::busy, std::string(throttled_detail)};
   return host_.writable;
+}
+
+bool Replica::is_out_of_space() const { return leader_ && !leader_->room(); }
+
+bool Replica::followers_can_spare(std::uint64_t bytes) const {
+  std::set<NodeId> with_room;
+  if (const auto limits = host_.parts.metadata.log_limits())
+    for (const auto& [node, disk] : limits->disks)
+      if (node != host_.parts.self && disk.spare >= bytes) with_room.insert(node);
+  return raft::is_majority(core_.log().configuration(), with_room);
 }
 
 SpaceAdvice Replica::advice_for(NodeId node) const {
@@ -470,6 +482,7 @@ ReplicaReport Replica::report() const {
     report.split = term->machine().split_stage();
     report.split_stalled = term->machine().is_split_stalled();
     report.history = term->machine().history();
+    report.out_of_space = is_out_of_space();
     report.bytes -= std::min(report.bytes, report.history.bytes);
   }
   return report;

@@ -74,6 +74,10 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   bool is_quiet() const;
   /// See Leadership::writable().
   Status writable() const;
+  /// See Leadership::is_out_of_space().
+  bool is_out_of_space() const;
+  /// Whether the other voters are a majority that is known to have `bytes` to spare.
+  bool followers_can_spare(std::uint64_t bytes) const;
   /// From its leader.
   const SpaceAdvice& advice() const { return advice_; }
   /// For a follower; empty unless this replica leads.

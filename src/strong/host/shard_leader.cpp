@@ -199,7 +199,9 @@ void ShardLeader::look_at_members() {
 
 void ShardLeader::look_at_disks() {
   room_ = {};
-  if (host_.full_peers.empty()) return;
+  std::set<NodeId> full = host_.full_peers;
+  if (host_.is_full()) full.insert(host_.parts.self);
+  if (full.empty()) return;
   std::set<NodeId> able{host_.parts.self};
   for (const auto& [node, progress] : core_.followers()) {
     const bool needs_snapshot = progress.next() < core_.log().first();
@@ -208,8 +210,7 @@ void ShardLeader::look_at_disks() {
       able.insert(node);
   }
   std::string names;
-  for (const NodeId node :
-       indispensable_full_voters(core_.log().configuration(), able, host_.full_peers))
+  for (const NodeId node : indispensable_full_voters(core_.log().configuration(), able, full))
     names.append(names.empty() ? "" : ", ").append(name_in_view(*replica_.assignment().view, node));
   if (!names.empty())
     room_ =

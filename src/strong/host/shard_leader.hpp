@@ -29,7 +29,7 @@ class ShardLeader {
   LeaderTerm* serving_term() const { return draining_ ? nullptr : machine_.get(); }
   /// Wanted voters that do not vote, or have not kept up for some seconds.
   std::vector<NodeId> missing_voters() const;
-  /// Error no_space while a majority needs a follower whose disk is full.
+  /// Error no_space while a majority needs a voter whose disk is full.
   const Status& room() const { return room_; }
   /// Whether `node` has not kept up for some seconds, while a majority of the others has, and
   /// entry `index` is of this term and beyond that node's log.

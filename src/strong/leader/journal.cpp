@@ -135,11 +135,6 @@ std::optional<Failure> Journal::check_writable(bool grows) const {
 
 bool Journal::congested() const { return pending_bytes_ > unapplied_bytes_max; }
 
-bool Journal::is_disk_full() const {
-  const Status writable = host_.writable();
-  return !writable && writable.error().code == ErrorCode::no_space;
-}
-
 void Journal::stamp_state() {
   observe_time();
   const ShardTime time = state_.time, key_time = time + state_.anchor.downtime;
@@ -168,7 +163,7 @@ Ticket Journal::write(Part part, const OldRows& old, RowChanges changes) {
   append_part(part, terms, state_, alarms_, changes);
   if (part.stamp == 0) return log(std::move(changes));
   const EventTerms event_terms{watched, wall_.latest - 1000 * terms.ttl_start};
-  if (old.bytes > 0 && (is_disk_full() || !host_.has_room_for(old.bytes))) {
+  if (old.bytes > 0 && (is_out_of_space() || !host_.has_room_for(old.bytes))) {
     // Copies of deleted values would use up the reserve, and then nothing could free space.
     if (state_.log.policy.old_values) state_.log.history_lost = state_.time;
     change_log_.append(std::move(part), OldRows(), event_terms, changes);

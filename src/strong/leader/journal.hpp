@@ -93,7 +93,7 @@ class Journal {
   /// more than delete.
   std::optional<Failure> check_writable(bool grows) const;
   bool congested() const;
-  bool is_disk_full() const;
+  bool is_out_of_space() const { return host_.is_out_of_space(); }
   const TxnLimits& limits() const { return limits_of(host_.properties()); }
 
   Ticket write(RowChanges changes);

@@ -99,9 +99,9 @@ bool Sweeper::is_due(Sweep sweep) {
   return alarm <= term_.journal.time();
 }
 
-// On a full disk all of them go, so that deleting keys frees their space.
+// Out of space, all of them go, so that deleting keys frees their space.
 std::uint64_t Sweeper::excess_value_bytes() const {
-  const std::uint64_t kept = term_.journal.is_disk_full() ? 0 : event_value_bytes_max;
+  const std::uint64_t kept = term_.journal.is_out_of_space() ? 0 : event_value_bytes_max;
   return std::max(term_.journal.value_bytes(), kept) - kept;
 }
 

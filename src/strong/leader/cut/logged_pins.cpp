@@ -98,7 +98,7 @@ void LoggedPins::start(std::vector<Pin> stored) {
 
 void LoggedPins::add(PinRow row) {
   if (live_.size() >= logged_pins_max || released_.size() >= released_pins_max ||
-      journal_.is_disk_full())
+      journal_.is_out_of_space())
     return;
   const std::uint64_t number = journal_.next_revision();
   journal_.write({put_row(row_key(RowKind::pin, number), row)});
@@ -123,7 +123,8 @@ bool LoggedPins::release(const UniqueId& id) {
 }
 
 void LoggedPins::tick(Instant now) {
-  release_if([this, now](const Pin& pin) { return pin.expires <= now || journal_.is_disk_full(); });
+  release_if(
+      [this, now](const Pin& pin) { return pin.expires <= now || journal_.is_out_of_space(); });
   if (released_.empty() || now < sweep_at_) return;
   sweep_at_ = Instant::max();
   journal_.after_apply([this] { sweep(row_key(RowKind::image, released_.front())); });
@@ -152,7 +153,7 @@ void LoggedPins::read_images() {
   auto read = [pins, keys = std::vector<std::string>(keys_.begin(), keys_.begin() + count)](
                   const Rows& rows) { return read_missing_images(rows, pins, keys); };
   effects_.offload(std::move(read), [this](Result<ImageBatch> batch) {
-    if (!batch || journal_.is_disk_full()) {  // the engine reports corruption by itself
+    if (!batch || journal_.is_out_of_space()) {  // the engine reports corruption by itself
       release_if([](const Pin&) { return true; });
       return complete(keys_.size());
     }

@@ -14,11 +14,6 @@ constexpr std::size_t trimmed_events_max = 1024;
 /// Rows may stay so much longer, so that a busy shard deletes them in batches.
 constexpr ShardTime log_trim_slack_ms = 2000;
 constexpr Duration log_trim_error_pause = std::chrono::seconds(5);
-/// Space returns only with compactions. So a full disk takes a retained log in steps, each of
-/// which is a share of it.
-constexpr Duration full_disk_step_time = std::chrono::seconds(5);
-constexpr std::uint64_t full_disk_step_divisor = 8;
-constexpr std::uint64_t full_disk_step_min = std::uint64_t{16} << 20;
 
 bool has_records(const EventRow& row) {
   return std::ranges::any_of(row.images,
@@ -57,22 +52,10 @@ std::optional<LogTrimmer::Scan> LogTrimmer::next_scan() {
   // Without `history`, a watch that needs no values keeps its ten minutes.
   const bool drops_events = log.policy.history_seconds != 0 || log.horizon == 0;
   const std::uint64_t after = std::min(drops_events ? trimmed.events : trimmed.values, records);
-  const std::uint64_t bytes = limited_bytes(log), limit = current_limit();
+  const std::uint64_t bytes = limited_bytes(log);
+  const std::uint64_t limit = std::min(bytes_limit(log), term_.host.log_limit());
   if (bytes <= limit || after >= last) return std::nullopt;
   return Scan{Reason::space, after, last, bytes - limit, drops_events};
-}
-
-std::uint64_t LogTrimmer::current_limit() {
-  const LogState& log = term_.journal.change_log().state();
-  if (!term_.journal.is_disk_full()) return bytes_limit(log);
-  if (!is_retained(log)) return 0;
-  if (term_.host.now() >= lower_limit_at_) {
-    lower_limit_at_ = term_.host.now() + full_disk_step_time;
-    const std::uint64_t bytes = limited_bytes(log);
-    full_disk_limit_ =
-        bytes - std::min(bytes, std::max(bytes / full_disk_step_divisor, full_disk_step_min));
-  }
-  return std::min(full_disk_limit_, bytes_limit(log));
 }
 
 Result<LogTrimmer::Found> LogTrimmer::run(const Rows& rows, const Scan& scan) {

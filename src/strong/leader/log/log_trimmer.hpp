@@ -1,4 +1,4 @@
-// Deletes the oldest rows of a shard's change log: by age, by size, and on a full disk.
+// Deletes the oldest rows of a shard's change log: by age, by size, and for disk space.
 #pragma once
 
 #include "strong/leader/term_context.hpp"
@@ -37,7 +37,6 @@ class LogTrimmer {
   static Result<Found> run(const Rows& rows, const Scan& scan);
 
   std::optional<Scan> next_scan();
-  std::uint64_t current_limit();
   void finish(Reason reason, Result<Found> found);
 
   TermContext& term_;
@@ -45,8 +44,6 @@ class LogTrimmer {
   ShardTime oldest_event_ = 0;
   ShardTime oldest_record_ = 0;
   Instant scan_at_ = Instant::min();  // max: a scan is running
-  std::uint64_t full_disk_limit_ = 0;
-  Instant lower_limit_at_ = Instant::min();
 };
 
 }  // namespace ouro::strong

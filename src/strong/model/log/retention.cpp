@@ -67,8 +67,12 @@ std::uint64_t limited_bytes(const LogState& log) {
 }
 
 std::uint64_t bytes_limit(const LogState& log) {
-  if (log.policy.history_mib != 0) return std::uint64_t{log.policy.history_mib} << 20;
-  return is_retained(log) ? retained_bytes_default : event_value_bytes_max;
+  return bytes_limit(log.policy.history_mib, is_retained(log));
+}
+
+std::uint64_t bytes_limit(std::uint32_t history_mib, bool retained) {
+  if (history_mib != 0) return std::uint64_t{history_mib} << 20;
+  return retained ? retained_bytes_default : event_value_bytes_max;
 }
 
 RowChanges apply_trim(const Trim& trim, LogState& log, StreamTable& streams) {
@@ -112,7 +116,8 @@ ShardHistory history_of(const StateRow& state, ShardTime now, const WallReading&
           .bytes = log.event_bytes + log.image_bytes + state.value_bytes,
           .is_short = is_missed(log.history_lost, 1000 * log.policy.history_seconds) ||
                       is_missed(log.stream_lost, stream_retention_ms()),
-          .clock_lead = log.clock - std::min(log.clock, wall.latest)};
+          .clock_lead = log.clock - std::min(log.clock, wall.latest),
+          .limited_bytes = limited_bytes(log)};
 }
 
 }  // namespace ouro::strong

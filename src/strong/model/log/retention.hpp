@@ -17,6 +17,7 @@ bool is_retained(const LogState& log);
 /// What counts toward bytes_limit(). Unless the log is retained, events do not.
 std::uint64_t limited_bytes(const LogState& log);
 std::uint64_t bytes_limit(const LogState& log);
+std::uint64_t bytes_limit(std::uint32_t history_mib, bool retained);
 
 struct StoredEvents {
   std::uint64_t position = 0;

@@ -86,6 +86,9 @@ struct ShardPlacement {
   bool operator==(const ShardPlacement&) const = default;
 };
 
+/// Whether the cluster must meet a table's encryption and recovery settings, or only records them.
+enum class AwsSettings : std::uint8_t { enforce, record };
+
 enum class StrongPhase : std::uint8_t {
   creating,  ///< The name is suspended; there are no shards yet.
   active,

@@ -32,8 +32,6 @@
 
 namespace ouro::cluster {
 
-struct LogLimits;
-
 /// A member and how to reach it.
 struct Node {
   NodeId id{};
@@ -79,9 +77,6 @@ enum class Durability : std::uint8_t {
   os,      ///< Handed to the system: it survives the end of the process.
   memory,  ///< Taken in: it is gone when the process ends abruptly.
 };
-
-/// Whether the cluster must meet a table's encryption and recovery settings, or only records them.
-enum class AwsSettings : std::uint8_t { enforce, record };
 
 /// How a bucket keeps its keys.
 struct BucketProperties {
@@ -269,6 +264,7 @@ struct HolderState {
 
 struct BucketSource;
 struct ClosedBoots;
+struct LogLimits;
 struct TableSet;
 
 /// What a View is made of.

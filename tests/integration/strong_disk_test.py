@@ -175,6 +175,10 @@ class StrongDiskTest(unittest.TestCase):
         self.assertEqual(deleted.status, 200, deleted)
         wait_until(lambda: node.put("more", b"v", bucket="s").status < 300, 60, "writes resume")
         self.assertTrue(node.ask("GET", "/v1/history/s").json()["short"])
+        earlier = node.ask("GET", watch + cursor)
+        if earlier.status == 200:  # the writes that probed the disk precede the delete
+            self.assertNotIn(b'"k0"', earlier.body)
+            cursor = earlier.json()["cursor"]
         self.assertEqual([node.ask("GET", watch + since).status for since in (cursor, "now")], [410, 200])
 
     def test_old_values_that_exceed_the_free_space_do_not_stall_a_delete(self):

@@ -96,6 +96,7 @@ engine_sources = files(
   'value/value_format.cpp',
   'value/value_scanner.cpp',
   'value/value_writer.cpp',
+  'db/lost_keys.cpp',
 )
 
 storage_library = static_library('engine', engine_sources, dependencies: [base, lz4],

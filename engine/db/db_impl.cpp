@@ -50,8 +50,8 @@ Error unknown_table(TableId table) {
 }
 
 Result<std::shared_ptr<const Version>> with_files(const TableStore& store, const Version& version,
-                                                  const VersionEdit& edit) {
-  const auto readers = open_tables(store, edit, start_preload_bytes);
+                                                  const VersionEdit& edit, bool lenient = false) {
+  const auto readers = open_tables(store, edit, start_preload_bytes, lenient);
   if (!readers) return readers.error();
   return version.apply(edit, *readers);
 }
@@ -205,7 +205,8 @@ Status DbImpl::start(LoadedManifest loaded, const std::vector<std::string>& pres
 Status DbImpl::recover(ManifestState& state, const std::vector<std::uint64_t>* logs) {
   VersionEdit present;
   for (const auto& [number, file] : state.files) present.added.push_back(file);
-  auto version = with_files(store_, Version(config_.options.tables.size()), present);
+  auto version = with_files(store_, Version(config_.options.tables.size()), present,
+                            config_.options.open_damaged_files);
   if (!version) return version.error();
   if (!(*version)->value_files().empty()) enable_value_files(default_value_threshold);
   if (logs != nullptr) {
@@ -849,9 +850,7 @@ Status DbImpl::quarantine(const Damage& damage, bool expire_snapshots) {
   return replace_damaged(damage, is_lost, expire_snapshots);
 }
 
-// Without the flush, a crash could lose the replacements and expose still older versions.
 Status DbImpl::quarantine_replaced(std::uint64_t number, const UnreadableValues& values) {
-  if (const auto flushed = flush_present(); !flushed) return flushed.error();
   const auto is_replaced = [&values](const Entry& entry) {
     return values.contains(value_pointer(entry.value).offset);
   };
@@ -860,6 +859,8 @@ Status DbImpl::quarantine_replaced(std::uint64_t number, const UnreadableValues&
 
 Status DbImpl::replace_damaged(const Damage& damage, const Expendable& expendable,
                                bool expire_snapshots) {
+  // Otherwise a crash could lose what replaced the dropped entries, and expose still older ones.
+  if (const auto flushed = flush_present(); !flushed) return flushed.error();
   CompactionScheduler::Pause pause(compactions_);
   if (Status ended = pause.drain(); !ended) return ended;
   const auto version = state_.version();

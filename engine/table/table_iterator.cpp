@@ -134,8 +134,12 @@ Status TableIterator::read_ahead(std::uint64_t offset, std::uint64_t size) {
     ahead_capacity_ = size >= options_.read_ahead_bytes ? size : std::bit_ceil(end - offset);
     ahead_ = std::make_unique_for_overwrite<char[]>(ahead_capacity_);
   }
-  const Status read =
-      table_->read_blocks(offset, std::span(ahead_.get(), end - offset), options_.mode);
+  Status read = table_->read_blocks(offset, std::span(ahead_.get(), end - offset), options_.mode);
+  if (!read && end > offset + size && indicates_damage(read.error())) {
+    // The bad sector may be in a later block, and a quarantine must keep this one.
+    end = offset + size;
+    read = table_->read_blocks(offset, std::span(ahead_.get(), size), options_.mode);
+  }
   if (!read) return read;
   ahead_begin_ = offset;
   ahead_end_ = end;

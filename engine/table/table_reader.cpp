@@ -38,6 +38,26 @@ Result<std::shared_ptr<TableReader>> TableReader::open_damaged(const TableStore&
   return reader;
 }
 
+Result<std::shared_ptr<TableReader>> TableReader::open_leniently(const TableStore& store,
+                                                                 FileMeta meta) {
+  std::shared_ptr<TableReader> reader(new TableReader(store, std::move(meta)));
+  reader->located_ = reader->load(Trust::entries);
+  if (!reader->located_) {
+    // It becomes one partition without a filter, whose index cannot be read.
+    Footer footer;
+    footer.filter = {reader->meta_.size, 0};
+    footer.index = {reader->meta_.size, block_trailer_size + 1};
+    std::optional<PartitionMap> map = PartitionMap::single(footer);
+    if (!map || !reader->file_ || reader->located_.error().code != ErrorCode::corruption)
+      return reader->located_.error();
+    reader->map_ = std::move(*map);
+    reader->slots_ = std::vector<PartitionSlot>(2);
+    reader->mark_damaged();
+  }
+  if (Status opened = reader->open_value_files(); !opened) return opened.error();
+  return reader;
+}
+
 TableReader::TableReader(const TableStore& store, FileMeta meta)
     : store_(store),
       meta_(std::move(meta)),
@@ -93,7 +113,8 @@ Status TableReader::open_value_files() {
   for (const ValueFileUse& use : meta_.values) {
     auto file = ValueFile::open(store_, use.number);
     if (!file) return file.error();
-    if (!(*file)->frame_status()) return (*file)->frame_status();
+    if (!(*file)->frame_status() && !store_.options.open_damaged_files)
+      return (*file)->frame_status();
     value_files_.push_back(std::move(*file));
   }
   return {};
@@ -128,6 +149,7 @@ Result<PartitionMap> TableReader::read_map(const Footer& footer) const {
 }
 
 Result<Index> TableReader::read_index(std::size_t partition) const {
+  if (!located_) return located_.error();
   const auto bytes = read_section(map_.index(partition), BlockType::index);
   if (!bytes) return bytes.error();
   auto index =
@@ -312,6 +334,7 @@ Result<bool> TableReader::find_block(const PointRead& read, BlockId& id, Guard& 
     cached->slots[id.number].prefetch();
     return true;
   }
+  if (!overlaps(meta_, read.key, read.key)) return false;  // the index may be corrupt
   guard.release();
   const auto loaded = pin_index(id.partition, {read.mode});
   if (!loaded) return loaded.error();
@@ -483,12 +506,16 @@ std::unique_ptr<EntryIterator> TableReader::iterator(const IterateOptions& optio
 
 Result<std::vector<std::shared_ptr<TableReader>>> open_tables(const TableStore& store,
                                                               const VersionEdit& edit,
-                                                              std::uint64_t preload_bytes) {
+                                                              std::uint64_t preload_bytes,
+                                                              bool lenient) {
   std::vector<std::shared_ptr<TableReader>> readers;
   for (const FileMeta& meta : edit.added) {
-    auto reader = TableReader::open(store, meta);
+    auto reader =
+        lenient ? TableReader::open_leniently(store, meta) : TableReader::open(store, meta);
     if (!reader) return reader.error();
-    if (Status loaded = (*reader)->preload(preload_bytes); !loaded) return loaded.error();
+    const Status loaded = (*reader)->preload(preload_bytes);
+    if (!loaded && (!lenient || loaded.error().code != ErrorCode::corruption))
+      return loaded.error();
     readers.push_back(std::move(*reader));
   }
   return readers;

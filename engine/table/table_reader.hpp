@@ -83,6 +83,9 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   /// The same for repair, of a file whose header or filter may be damaged: all of its entries can
   /// still be found.
   static Result<std::shared_ptr<TableReader>> open_damaged(const TableStore& store, FileMeta meta);
+  /// The same for Options::open_damaged_files: corruption marks the file and fails its reads.
+  static Result<std::shared_ptr<TableReader>> open_leniently(const TableStore& store,
+                                                             FileMeta meta);
   /// Removes the file if it was marked obsolete.
   ~TableReader();
   TableReader(const TableReader&) = delete;
@@ -231,6 +234,7 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   bool partitioned_ = false;
   mutable std::vector<PartitionSlot> slots_;  ///< Two for each partition.
   PartitionMap map_;
+  Status located_;  ///< An error if the blocks cannot be located. `map_` is then a placeholder.
   std::vector<std::shared_ptr<ValueFile>> value_files_;
   mutable std::atomic<std::uint64_t> loaded_bytes_{0};  ///< Of indexes and filters, on demand.
   std::atomic<bool> obsolete_{false};
@@ -239,9 +243,10 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
 };
 
 /// Opens the readers of all files that an edit adds, in its order, and preloads at most
-/// `preload_bytes` of their indexes and filters.
+/// `preload_bytes` of their indexes and filters. `lenient`: see TableReader::open_leniently().
 Result<std::vector<std::shared_ptr<TableReader>>> open_tables(const TableStore& store,
                                                               const VersionEdit& edit,
-                                                              std::uint64_t preload_bytes = 0);
+                                                              std::uint64_t preload_bytes = 0,
+                                                              bool lenient = false);
 
 }  // namespace ouro::engine

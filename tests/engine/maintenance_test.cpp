@@ -2,7 +2,11 @@
 #include "engine/maintenance.hpp"
 
 #include "base/coding.hpp"
+#include "engine/common/file_names.hpp"
+#include "engine/lost_keys.hpp"
+#include "engine/partitioned_tables.hpp"
 #include "engine/reserve.hpp"
+#include "engine/value_files.hpp"
 #include "tests/engine/history.hpp"
 #include "tests/engine/torture.hpp"
 
@@ -345,6 +349,96 @@ TEST_CASE("reclaiming shrinks values that no snapshot sees", "[engine][maintenan
   CHECK(t.upkeep().table_files() == files);
   REQUIRE(t.db.reopen());
   CHECK(t.db.content(0) == t.model);
+}
+
+/// An older table file, and a newer one and its value file, which replace or remove its middle
+/// keys.
+struct TwoRuns : Managed {
+  static Options lenient() {
+    Options options = small_options();
+    options.memtable_bytes = 1 << 20;
+    options.level0_runs_max = 8;
+    options.level0_runs_stop = 24;
+    options.open_damaged_files = true;
+    options.tables[0].split = [](std::string_view, std::string_view) { return ValueSplit{"h"}; };
+    return options;
+  }
+  explicit TwoRuns(bool partitioned) : Managed(lenient()) {
+    if (partitioned) enable_partitioned_tables(*db, 64);
+    enable_value_files(*db, 50);
+    fill(6, 20);
+    REQUIRE(db->flush_sync());
+    Batch batch;
+    for (const int i : {1, 3}) batch.put(0, key(i), model[key(i)] = noise(60));
+    batch.remove(0, key(2));
+    model[key(2)] = "absent";
+    REQUIRE(db->commit_sync(std::move(batch), Durability::disk));
+    REQUIRE(db->flush_sync());
+    const std::vector<std::uint64_t> numbers = upkeep().table_files();
+    REQUIRE(numbers.size() == 3);
+    newer = {table_path("db", numbers[1]), value_path("db", numbers[2])};
+  }
+
+  void check_confined(sim::FileSystem& damaged) const {
+    TestDb copy(damaged, lenient());
+    REQUIRE(copy.open());
+    copy->scrub(SIZE_MAX);
+    const Health health = maintenance(*copy).health();
+    REQUIRE(health.damaged.size() == 1);
+    const auto damage = maintenance(*copy).assess(health.damaged[0].number);
+    REQUIRE(damage);
+    Content kept;
+    for (const auto& [name, value] : model) {
+      const auto found = copy->get(0, name);
+      REQUIRE(found.has_error() == is_lost(*copy, *damage, name));
+      REQUIRE((found ? text_of(*found) == value : name >= key(1) && name <= key(3)));
+      if (found) kept[name] = value;
+    }
+    REQUIRE(maintenance(*copy).quarantine(*damage, true));
+    for (const auto& [name, value] : kept) {
+      const auto found = copy->get(0, name);
+      REQUIRE((found && text_of(*found) == value));
+    }
+    const auto verified = copy->verify();
+    REQUIRE((verified && verified->damage.empty()));
+  }
+  static std::string text_of(const std::optional<SharedBytes>& found) {
+    return found ? std::string(found->view()) : "absent";
+  }
+
+  std::vector<std::string> newer;
+};
+
+TEST_CASE("a file that is flipped or truncated anywhere opens, and fails only its own keys",
+          "[open-damaged]") {
+  for (const bool partitioned : {false, true}) {
+    TwoRuns t(partitioned);
+    for (const std::string& path : t.newer)
+      for (std::uint64_t at = 0; at < *t.files.file_size(path); at += 3) {
+        CAPTURE(partitioned, path, at);
+        const auto damaged = t.files.after_crash(keep_unsynced, 1);
+        if (at % 4 == 0)
+          damaged->truncate(path, at);
+        else
+          damaged->flip(path, at);
+        t.check_confined(*damaged);
+      }
+  }
+}
+
+TEST_CASE("an I/O or permission error at an open is not corruption", "[open-damaged]") {
+  TwoRuns t(true);
+  for (const std::string& path : t.newer)
+    for (const ErrorCode code : {ErrorCode::io, ErrorCode::denied})
+      for (const sim::Operation operation : {sim::Operation::open, sim::Operation::read}) {
+        const auto files = t.files.after_crash(keep_unsynced, 1);
+        files->fail_when([&](sim::Operation asked, const std::string& name) {
+          return asked == operation && name.ends_with(path) ? std::optional(code) : std::nullopt;
+        });
+        const Status opened = TestDb(*files, TwoRuns::lenient()).open();
+        REQUIRE_FALSE(opened);
+        CHECK(opened.error().code == code);
+      }
 }
 
 }  // namespace ouro::engine::maintenance_test

@@ -141,6 +141,7 @@ Result<Storage> Storage::open(World& world, const NodeConfig& config,
   data.tables = kv::data_tables(storage.horizon.get());
   data.memtable_bytes = config.memtable_bytes;
   data.memory_bytes = config.memory_bytes;
+  data.open_damaged_files = true;
   open.data = [&] {
     return engine::Db::open(data, files, {*storage.commit_lane, *storage.flush_lane, compaction});
   };

@@ -50,14 +50,14 @@ void clear_disk_faults(const DiskProbe& probe) {
   probe.disk().set_capacity(UINT64_MAX);
 }
 
-bool corrupt_data_file(const DiskProbe& probe, Random& random) {
+bool corrupt_data_file(const DiskProbe& probe, Random& random, bool in_footer) {
   if (!probe.disk().exists(DiskProbe::data)) return false;
   std::vector<std::string> paths = probe.files(DiskProbe::data, ".sst");
   for (const std::string& values : probe.files(DiskProbe::data, ".val")) paths.push_back(values);
   if (paths.empty()) return false;
   const std::string& path = paths[random.below(paths.size())];
   const std::uint64_t size = *probe.disk().file_size(path);
-  if (size > 0) probe.disk().flip(path, random.below(size));
+  if (size > 0) probe.disk().flip(path, in_footer ? size - 1 : random.below(size));
   return size > 0;
 }
 

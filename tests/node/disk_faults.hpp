@@ -22,6 +22,6 @@ std::string_view name(DiskFault fault);
 void inject_disk_fault(const DiskProbe& probe, DiskFault fault, Random& random);
 void clear_disk_faults(const DiskProbe& probe);
 /// Flips a byte in a table or value file of the data database. False if there was none.
-bool corrupt_data_file(const DiskProbe& probe, Random& random);
+bool corrupt_data_file(const DiskProbe& probe, Random& random, bool in_footer = false);
 
 }  // namespace ouro::node

@@ -101,4 +101,5 @@ suites += {'node': [
     'narrow_link_test.cpp',
     'change_progress_test.cpp',
     'workers_test.cpp',
+    'repair_scope_test.cpp',
   ), [random_runs, json]]}

@@ -91,7 +91,11 @@ class ResourceFaults {
   void inject() {
     const DiskProbe probe{cluster_, any_node()};
     clear_disk_faults(probe);
-    if (probe.node == rotting_) corrupt_data_file(probe, random_);
+    if (!cluster_.ready(probe.node) && probe.node == rotting_) return;  // it is starting
+    if (probe.node == rotting_) {
+      const bool in_footer = random_.one_in(4);  // which only a start or a scrub reads
+      if (corrupt_data_file(probe, random_, in_footer) && in_footer) return restart(probe.node);
+    }
     if (const auto fault = static_cast<DiskFault>(random_.below(8)); fault < DiskFault::io_errors)
       inject_disk_fault(probe, fault, random_);
   }

@@ -50,7 +50,8 @@ struct Shard {
   }
 
   /// Flips a byte of the key's value in the table `rows`, which a table file's properties name.
-  void corrupt(NodeId machine, const std::string& key) {
+  /// With `in_footer`, it flips the end of that file instead.
+  void corrupt(NodeId machine, const std::string& key, bool in_footer = false) {
     const node::DiskProbe probe{cluster.sim, machine};
     const bool in_block = key.starts_with("small");
     unsigned flipped = 0;
@@ -59,7 +60,7 @@ struct Shard {
       const std::size_t at = bytes.find(model.at(key).substr(100, 16));
       if (at == std::string::npos || (in_block && bytes.find("rows") == std::string::npos))
         continue;
-      probe.disk().flip(path, at);
+      probe.disk().flip(path, in_footer ? bytes.size() - 1 : at);
       ++flipped;
     }
     REQUIRE(flipped > 0);
@@ -121,7 +122,7 @@ struct Shard {
   std::map<std::string, std::string> model;
 };
 
-TEST_CASE("a shard heals any pair of a bad value, a bad block and a dead node",
+TEST_CASE("a shard heals any pair of a bad value, block or footer and a dead node",
           "[rot][rot-pairs]") {
   const Seeds seeds(36, 6);
   for (const std::uint64_t seed : seeds) {
@@ -132,7 +133,10 @@ TEST_CASE("a shard heals any pair of a bad value, a bad block and a dead node",
     const NodeId first = shard.nodes[place],
                  second = shard.nodes[(place + 1 + random.below(2)) % 3];
     const std::string key = (seed % 2 == 0 ? large : small)(random.below(flushed_keys));
-    shard.corrupt(first, key);
+    const bool at_start = seed % 6 != 4 && random.one_in(2);
+    if (at_start) shard.cluster.sim.kill(first);
+    shard.corrupt(first, key, at_start);
+    if (at_start) shard.cluster.sim.start(first);
     if (seed % 3 == 0)
       shard.cluster.sim.kill(second);
     else
@@ -149,6 +153,19 @@ TEST_CASE("a shard heals any pair of a bad value, a bad block and a dead node",
     }
     shard.check_heals();
   }
+}
+
+TEST_CASE("a replica heals without a database repair if all its footers are bad", "[rot]") {
+  Shard shard(7);
+  const node::DiskProbe probe{shard.cluster.sim, shard.nodes[1]};
+  shard.fill();
+  shard.cluster.sim.kill(probe.node);
+  for (const std::string& path : probe.files("/data0/strong", ".sst"))
+    probe.disk().flip(path, *probe.disk().file_size(path) - 1);
+  shard.cluster.sim.start(probe.node);
+  shard.cluster.work(15s);
+  shard.check_heals();
+  CHECK_FALSE(probe.disk().exists("/data0/strong/lost"));
 }
 
 TEST_CASE("a read waits for the repair of the leader's value", "[rot]") {

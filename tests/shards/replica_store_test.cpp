@@ -79,7 +79,8 @@ TEST_CASE("a founder founds once: after its replica is gone it starts as one tha
   CHECK(node.open().raft.snapshot.configuration.voters == std::vector{self, other});
   CHECK_FALSE(must(delete_replica(*node.disk.db, shard, 19)));
   CHECK(must(delete_replica(*node.disk.db, shard, 20)));
-  CHECK(must(stored_replicas(*node.disk.db)).empty());
+  for (const engine::TableId table : {shard_log_table, shard_rows_table})
+    CHECK(must(stored_replicas(*node.disk.db, table)).empty());
   CHECK(node.open().raft.hard.forgot == 99);
   CHECK(node.open().raft.snapshot.index == 0);
 }

@@ -229,10 +229,13 @@ def flipped_bit(cluster, event, machine):
 
     def flip():
         database, suffix = rng.choice(["data", "strong"]), rng.choice([".sst", ".val"])
-        return machine.flip_bit(rng.choice(machine.finished_files(database, suffix)), rng)
+        return machine.flip_bit(rng.choice(machine.finished_files(database, suffix)), rng, in_footer)
 
+    in_footer = rng.random() < 0.5
+    with down(cluster, machine) if in_footer else contextlib.nullcontext():
+        flipped = cluster.retry("a bit flips", flip)
     with cluster.outage(machine.name):
-        wait_repaired(cluster, {machine: [cluster.retry("a bit flips", flip)]})
+        wait_repaired(cluster, {machine: [flipped]})
     return lambda: acknowledge_corruption(cluster, machine)
 
 

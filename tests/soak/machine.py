@@ -159,11 +159,12 @@ class Machine(Process):
         return paths
 
     @staticmethod
-    def flip_bit(path, rng):
+    def flip_bit(path, rng, in_footer=False):
         """Returns the path and the offset."""
         try:
             with path.open("r+b") as file:
-                offset = file.seek(rng.randrange(path.stat().st_size))
+                size = path.stat().st_size
+                offset = file.seek(size - 1 if in_footer else rng.randrange(size))
                 byte, = file.read(1)
                 file.seek(offset)
                 file.write(bytes([byte ^ 1 << rng.randrange(8)]))

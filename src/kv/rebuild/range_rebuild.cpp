@@ -42,15 +42,6 @@ TokenRange affected_tokens(const engine::Damage& damage, const cluster::View& vi
           tokens_of({view.arc_of(last), 0, count}).last};
 }
 
-bool shares_an_arc(const cluster::View& view, NodeId self) {
-  for (const unsigned family : view.families())
-    for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
-      const cluster::Replicas replicas = view.replicas(arc, family);
-      if (replicas.contains(self) && sources_needed(view, replicas.reads, self) > 0) return true;
-    }
-  return false;
-}
-
 /// Removes the rows below `prefix` for which `is_stale` holds.
 template <class Parse, class IsStale>
 Status remove_arc_rows(engine::Db& db, const std::string& prefix, Parse parse, IsStale is_stale,
@@ -77,6 +68,43 @@ Result<engine::Batch> without_stale_arcs(engine::Db& db, const std::set<ArcId>& 
   if (done) done = remove_arc_rows(db, drop_prefix(), parse_drop_key, is_not_dropping, batch);
   if (!done) return done.error();
   return batch;
+}
+
+/// The dots of the values in one piece of an arc. Moves `rest` past it.
+Result<DotSet> read_live_dots(const ArcSnapshot& at, engine::Range& rest) {
+  DotSet dots;
+  const auto visited = visit_records(at, rest, {}, [&](std::string_view, std::string_view record) {
+    if (const auto object = decode_any_record(SharedBytes(nullptr, record)))
+      for (const Sibling& value : object->live) dots.add(value.dot);
+    return true;
+  });
+  if (!visited) return visited.error();
+  rest.start = visited->end;
+  return dots;
+}
+
+/// Gives an arc without a source the dots of its own values. A new owner would cover an empty clock
+/// without fetching them. Once the dots are too many for differences, it streams all values anyway.
+Task<Status> restore_clock(const RangeRebuild::Parts& parts, ArcId arc) {
+  Homes& homes = parts.node.homes.homes();
+  const ArcSnapshot at{&parts.node.db, nullptr, parts.node.metadata.view(), arc};
+  const auto rest = std::make_shared<engine::Range>(arc_range(arc));
+  DotSet dots;
+  while (rest->start != rest->end && dots.dot_count() <= ScanLimits().difference_dots) {
+    if (parts.node.closing) co_return Error{ErrorCode::closed, "this node is shutting down"};
+    auto work = [at, rest] { return read_live_dots(at, *rest); };
+    auto reading = on_lane<DotSet>(parts.lane, std::move(work));
+    const Result<DotSet> piece = co_await std::move(reading);
+    if (!piece && piece.error().code == ErrorCode::corruption) break;  // it must not stop a rebuild
+    if (!piece) co_return piece.error();
+    dots.add(*piece);
+  }
+  if (dots.empty()) co_return Status();
+  const Result<DotSet> seen = co_await homes.visible_clock(arc);
+  if (!seen) co_return seen.error();
+  const std::uint64_t known = seen->intersection(dots).hash();
+  auto adding = homes.home(arc).store->upkeep().close_boots(arc, std::move(dots), known);
+  co_return co_await homes.at_home(arc, std::move(adding));
 }
 
 /// Adds a malformed part to each summary, so that read_summary() ignores all parts. A trim that is
@@ -111,6 +139,7 @@ Task<Status> RangeRebuild::load(std::function<void()> waiting) {
   marker_ = std::move(*marker);
   refilling_ = *repaired;
   if (refilling_) marker_.ranges.add(whole_ring);
+  clockless_ = marker_.ranges;
   parts_.gate.set(marker_.ranges, marker_.clocks_suspect);
   saved_regional_ = is_regional(parts_.node);
   TokenRanges regional;
@@ -125,9 +154,9 @@ Task<Status> RangeRebuild::load(std::function<void()> waiting) {
   co_return Status();
 }
 
-Task<Status> RangeRebuild::quarantine(engine::Damage damage) {
+Task<Status> RangeRebuild::quarantine(engine::Damage damage, std::set<ArcId> intact) {
   if (damage.lost && (damage.table == data_table || damage.table == clocks_table))
-    return quarantine_replicated(std::move(damage));
+    return quarantine_replicated(std::move(damage), std::move(intact));
   if (damage.lost && damage.table == names_table)
     return with_indexes_lost({whole_ring, true}, discard(std::move(damage)));
   if (damage.lost && damage.table == changes_table)
@@ -137,19 +166,23 @@ Task<Status> RangeRebuild::quarantine(engine::Damage damage) {
   return discard(std::move(damage));
 }
 
-Task<Status> RangeRebuild::quarantine_replicated(engine::Damage damage) {
+Task<Status> RangeRebuild::quarantine_replicated(engine::Damage damage, std::set<ArcId> intact) {
   const TokenRange range = affected_tokens(damage, *parts_.node.metadata.view());
   std::vector<ArcId> arcs = co_await stored_arcs(range);
   for (const ArcId arc : arcs)
-    if (const Status available = check_sources(arc); !available) co_return available;
+    if (const Status available = check_sources(arc); !available && !intact.contains(arc))
+      co_return available;
   RebuildMarker marker = marker_;
   marker.ranges.add(range);
   marker.clocks_suspect = marker.clocks_suspect || damage.table == clocks_table;
   Status done = co_await save(marker);
   if (!done) co_return done;
   marker_ = std::move(marker);
+  if (marker_.clocks_suspect) intact.clear();
+  parts_.gate.exempt(intact);
   parts_.gate.set(marker_.ranges, true);
-  arcs = co_await stored_arcs(range);  // no arc can be added now
+  arcs = co_await stored_arcs(range);  // no covered arc can be added now
+  std::erase_if(arcs, [&intact](ArcId arc) { return intact.contains(arc); });
   // R17: no request may see an arc between the loss of its clock and its refill.
   for (const ArcId arc : arcs) check(parts_.gate.covers(arc));
   done = co_await give_up_clocks(parts_.node, std::move(arcs));
@@ -219,6 +252,17 @@ Task<Status> RangeRebuild::rebuild_pending() {
   if (marker_.clocks_suspect) {
     const Status reset = co_await reset_clocks_table();
     if (!reset) co_return reset;
+    clockless_.add(whole_ring);
+  }
+  if (!clockless_.empty()) {
+    const std::set<ArcId> alone = unreplicated_arcs(*parts_.node.metadata.view(), parts_.node.self);
+    for (const ArcId arc : alone) {
+      if (!clockless_.overlaps(tokens_of(arc))) continue;
+      const Status restored = co_await restore_clock(parts_, arc);
+      if (!restored) co_return restored;
+    }
+    clockless_ = TokenRanges();
+    parts_.gate.exempt(alone);
   }
   if (parts_.node.metadata.view()->has_regions()) {
     // Saved each time, because the row may have been in the blocks that were discarded.

@@ -51,8 +51,10 @@ class RangeRebuild {
 
   /// Steps 1 to 3. Tables that hold only derived data or hints need step 3 alone. Discards nothing
   /// and returns not_found if an affected arc has no other replica, or unreachable if too few of
-  /// them are up. After any error it can be called again.
-  Task<Status> quarantine(engine::Damage damage);
+  /// them are up. The `intact` arcs have lost no key. They need no replica, and unless the damage
+  /// is in `clocks`, they keep their clocks and stay in service. After any error it can be called
+  /// again.
+  Task<Status> quarantine(engine::Damage damage, std::set<ArcId> intact);
 
   /// Step 4: tries each remaining arc once, but succeeds early, with arcs still pending, if it
   /// completes one after ten minutes. Then continues step 5 for a few seconds.
@@ -64,7 +66,7 @@ class RangeRebuild {
   bool is_refilling() const { return refilling_; }
 
  private:
-  Task<Status> quarantine_replicated(engine::Damage damage);
+  Task<Status> quarantine_replicated(engine::Damage damage, std::set<ArcId> intact);
   Task<Status> with_indexes_lost(IndexBuilder::Loss loss, Task<Status> change);
   Task<Status> remove_stale_arcs(std::set<ArcId> stored);
   Task<Status> discard(engine::Damage damage);
@@ -80,6 +82,7 @@ class RangeRebuild {
 
   Parts parts_;
   RebuildMarker marker_;         // unless refilling, the one on disk covers at least this
+  TokenRanges clockless_;        // where arcs without a source may have given up their clocks
   ring::Arc next_regional_ = 0;  // where step 5 continues
   bool refilling_ = false;
   bool saved_regional_ = false;  // see mark_regional()

@@ -132,6 +132,26 @@ cluster::ListParts refill_sources(const cluster::View& view, std::span<const Nod
   return lists;
 }
 
+std::set<ArcId> unreplicated_arcs(const cluster::View& view, NodeId self) {
+  std::set<ArcId> arcs;
+  for (const unsigned family : view.families())
+    for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
+      const cluster::Replicas replicas = view.replicas(arc, family);
+      if (replicas.contains(self) && sources_needed(view, replicas.reads, self) == 0)
+        arcs.emplace(arc, family, view.ring().arc_count());
+    }
+  return arcs;
+}
+
+bool shares_an_arc(const cluster::View& view, NodeId self) {
+  for (const unsigned family : view.families())
+    for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
+      const cluster::Replicas replicas = view.replicas(arc, family);
+      if (replicas.contains(self) && sources_needed(view, replicas.reads, self) > 0) return true;
+    }
+  return false;
+}
+
 Task<bool> refill_arc(RepairedNode& node, ArcId arc) {
   node.metadata.note_data_loss();
   const std::shared_ptr<const cluster::View> view = node.metadata.view();

@@ -16,6 +16,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -48,6 +49,11 @@ std::size_t sources_needed(const cluster::View& view, std::span<const NodeId> ow
 /// no other owner.
 cluster::ListParts refill_sources(const cluster::View& view, std::span<const NodeId> owners,
                                   NodeId self);
+
+/// The arcs of `self` that have no refill_sources(), such as those of a bucket with n=1.
+std::set<ArcId> unreplicated_arcs(const cluster::View& view, NodeId self);
+/// Whether `self` has any other arc.
+bool shares_an_arc(const cluster::View& view, NodeId self);
 
 /// Pulls the arc from refill_sources(). True if enough of them delivered it.
 Task<bool> refill_arc(RepairedNode& node, ArcId arc);

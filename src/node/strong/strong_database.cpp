@@ -30,6 +30,7 @@ Status StrongDatabase::open(FileSystem& files, const Options& options) {
   wanted.tables = strong::shard_tables();
   wanted.memory_bytes = options.memory_bytes;
   wanted.memtable_bytes = options.memtable_bytes;
+  wanted.open_damaged_files = true;
   const engine::Lanes lanes(*commit_, *flush_, *compaction_);
   auto opened = engine::Db::open(wanted, files, lanes);
   // A table file that the manifest names and that is missing is reported as not_found.

@@ -149,8 +149,10 @@ Task<Status> StrongSupervisor::maintain() {
     if (supports(state->feature_level, Feature::value_dictionaries))
       engine::enable_value_dictionaries(*database_.db());
   }
+  // First, because a replica that meets unannounced corruption in its log resets itself.
+  const Status repaired = co_await repair_files();
   if (!attached_) co_return co_await attach();
-  co_return co_await repair_files();
+  co_return repaired;
 }
 
 Task<Status> StrongSupervisor::save(DiskTrust trust) {

@@ -13,25 +13,26 @@
 #include <spdlog/spdlog.h>
 
 #include <chrono>
+#include <memory>
+#include <set>
 #include <utility>
 
 namespace ouro::node {
 namespace {
 
 constexpr Duration repair_tick = std::chrono::seconds(1);
+/// A check whose result only an operator can change pauses for so many times its duration.
+constexpr int operator_patience = 10;
 
 api::StorageIssue unrepaired(const engine::DamagedFile& file, const Error& why,
-                             const std::string& directory, const std::string& bucket) {
+                             const std::string& directory, const std::string& remedy) {
   const std::string text = fmt::format("{} is corrupt, and reads of the damaged blocks fail: {}",
                                        file.path, why.message);
-  const std::string rewrite = bucket.empty() ? std::string()
-                                             : "overwrite or delete the keys of bucket " + bucket +
-                                                   " whose reads fail, or ";
   if (why.code == ErrorCode::not_found)
     return {text,
             fmt::format("{}stop the node and run `{}`, which discards the damaged blocks; then "
-                        "restore their keys from a backup",
-                        rewrite,
+                        "restore the keys without a good copy from a backup",
+                        remedy,
                         shell_command(with_operands({"ouro", "engine", "repair"}, {directory})))};
   if (why.code == ErrorCode::unreachable)
     return {text, "start the other replicas; the node then repairs the file automatically"};
@@ -83,7 +84,7 @@ Task<Status> CorruptionRepair::repair_files() {
     if (repaired) repaired = co_await repair(file);
     if (repaired) continue;
     all = repaired;
-    obstacle = unrepaired(file, repaired.error(), parts_.node.directory, unreadable_bucket_);
+    obstacle = unrepaired(file, repaired.error(), parts_.node.directory, remedy_);
   }
   obstacle_ = std::move(obstacle);
   co_return all;
@@ -106,11 +107,12 @@ Task<Result<engine::SalvageStep>> CorruptionRepair::salvage(engine::DamagedFile 
   if (!found) co_return found.error();
   if (found->quarantined)
     spdlog::warn("msg=\"corrupt value file quarantined\" file={:?}", file.path);
-  unreadable_bucket_.clear();
+  remedy_.clear();
   for (const std::string& data_key : found->keys) {
     if (parts_.node.closing) co_return Error{ErrorCode::closed, "this node is shutting down"};
     if (const Result<kv::DataKey> key = kv::parse_data_key(data_key))
-      unreadable_bucket_ = key->bucket;
+      remedy_ = fmt::format("overwrite or delete the keys of bucket {} whose reads fail, or ",
+                            key->bucket);
     const Status expendable = co_await check_value_copies(parts_, data_key);
     if (!expendable) co_return expendable.error();
   }
@@ -118,15 +120,26 @@ Task<Result<engine::SalvageStep>> CorruptionRepair::salvage(engine::DamagedFile 
 }
 
 // Only this worker's step changes `assessed_`, so `file` stays valid.
-Task<Status> CorruptionRepair::quarantine_blocks(Assessed& file) {
+Task<Status> CorruptionRepair::quarantine_checked(Assessed& file, bool is_value_file) {
   Clock& clock = parts_.node.clock;
   const Instant began = clock.now();
   if (!file.outcome && began < file.retry_at) co_return file.outcome;
-  file.outcome = co_await check_block_copies(parts_, *file.damage.lost);
-  file.retry_at = clock.now() + (clock.now() - began);  // a wide range takes long to read
-  if (file.outcome) file.outcome = co_await rebuild_.quarantine(file.damage);
-  if (file.outcome || file.outcome.error().code != ErrorCode::not_found) co_return file.outcome;
-  if (!file.keys) file.keys = co_await count_unreadable_keys(parts_, *file.damage.lost);
+  const bool has_keys = file.damage.table == kv::data_table;
+  const std::shared_ptr<const cluster::View> view = parts_.node.metadata.view();
+  std::set<kv::ArcId> intact = kv::unreplicated_arcs(*view, parts_.node.self);
+  if (!has_keys && !kv::shares_an_arc(*view, parts_.node.self)) intact.clear();
+  file.only_copy.clear();
+  file.outcome = co_await check_only_copies(parts_, file.damage, intact, file.only_copy);
+  const int patience = file.only_copy.empty() ? 1 : operator_patience;
+  if (file.outcome && has_keys && !is_value_file)
+    file.outcome = co_await check_block_copies(parts_, *file.damage.lost);
+  file.retry_at =
+      clock.now() + patience * (clock.now() - began);  // a wide range takes long to read
+  if (file.outcome && !has_keys) file.outcome = co_await renew_claim();
+  if (file.outcome) file.outcome = co_await rebuild_.quarantine(file.damage, intact);
+  if (file.outcome || !has_keys || file.outcome.error().code != ErrorCode::not_found)
+    co_return file.outcome;
+  if (!file.keys) file.keys = co_await count_unreadable_keys(parts_, file.damage);
   if (!file.keys->empty())
     file.outcome = Error{ErrorCode::not_found, file.outcome.error().message +
                                                    "; the unreadable keys include " + *file.keys};
@@ -136,7 +149,7 @@ Task<Status> CorruptionRepair::quarantine_blocks(Assessed& file) {
 Task<Status> CorruptionRepair::repair(engine::DamagedFile file) {
   const Result<engine::SalvageStep> salvaged = co_await salvage(file);
   if (!salvaged) co_return salvaged.error();
-  if (salvaged->quarantined) co_return Status();
+  if (salvaged->is_value_file && salvaged->keys.empty()) co_return Status();  // nothing is lost
   if (!assessed_.contains(file.number)) {
     auto work = [&db = parts_.node.db, number = file.number] {
       return engine::maintenance(db).assess(number);
@@ -149,11 +162,12 @@ Task<Status> CorruptionRepair::repair(engine::DamagedFile file) {
   }
   const engine::Damage damage = assessed_.at(file.number).damage;
   Status done;
-  if (damage.lost && damage.table == kv::clocks_table) done = co_await renew_claim();
-  if (damage.lost && damage.table == kv::data_table && !salvaged->is_value_file)
-    done = co_await quarantine_blocks(assessed_.at(file.number));
-  else if (done)
-    done = co_await rebuild_.quarantine(damage);
+  if (damage.lost && (damage.table == kv::data_table || damage.table == kv::clocks_table))
+    done = co_await quarantine_checked(assessed_.at(file.number), salvaged->is_value_file);
+  else
+    done = co_await rebuild_.quarantine(damage, std::set<kv::ArcId>());
+  if (const std::string& bucket = assessed_.at(file.number).only_copy; !bucket.empty())
+    remedy_ = fmt::format("truncate bucket {} if its keys are expendable, or ", bucket);
   if (done || done.error().code == ErrorCode::corruption) assessed_.erase(file.number);
   if (done)
     spdlog::warn("msg=\"corrupt table file quarantined\" file={:?} entries_lost={}", file.path,

@@ -35,16 +35,17 @@ class CorruptionRepair final : public Worker {
  private:
   struct Assessed {
     engine::Damage damage;
-    Status outcome;  // of quarantine_blocks(), which repeats it until `retry_at`
+    Status outcome;  // of quarantine_checked(), which repeats it until `retry_at`
     Instant retry_at;
     std::optional<std::string> keys;  // see count_unreadable_keys()
+    std::string only_copy;            // the bucket of a lost key without another replica
   };
 
   Task<WorkerStep> step() override;
   Task<Status> repair_files();
   Task<Status> repair(engine::DamagedFile file);
   Task<Result<engine::SalvageStep>> salvage(engine::DamagedFile file);
-  Task<Status> quarantine_blocks(Assessed& file);
+  Task<Status> quarantine_checked(Assessed& file, bool is_value_file);
   Task<Status> renew_claim();
 
   std::uint64_t instance_;
@@ -52,8 +53,8 @@ class CorruptionRepair final : public Worker {
   kv::RangeRebuild rebuild_;
   std::map<std::uint64_t, Assessed> assessed_;  // of files that wait for replicas
   engine::ValueSalvage salvage_;
-  std::string unreadable_bucket_;  // of a value that the last salvage() has found
-  api::StorageIssue obstacle_;     // why a damaged file is still in use
+  std::string remedy_;          // what would release the file of the last repair(), with ", or "
+  api::StorageIssue obstacle_;  // why a damaged file is still in use
 };
 
 }  // namespace ouro::node

@@ -1,9 +1,11 @@
 #include "node/upkeep/good_copies.hpp"
 
 #include "base/coding.hpp"
+#include "engine/lost_keys.hpp"
 #include "engine/sampling.hpp"
 #include "kv/model/index/index_schema.hpp"
 #include "kv/repair/scrub_sums.hpp"
+#include "kv/storage/bucket_places.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
@@ -13,8 +15,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -123,8 +127,27 @@ Task<Status> check_arc_copies(const RebuildParts& parts, kv::ArcId arc, engine::
   co_return Status();
 }
 
+engine::Range part_in_arc(const engine::Range& lost, kv::ArcId arc) {
+  engine::Range range = kv::arc_range(arc);
+  range.start = std::max(range.start, lost.start);
+  if (range.end.empty() || lost.end < range.end) range.end = lost.end;
+  return range;
+}
+
+/// Nothing for a key of a dropped bucket.
+std::optional<kv::ArcId> arc_of_live_key(const cluster::View& view, std::string_view data_key) {
+  const Result<kv::DataKey> key = kv::parse_data_key(data_key);
+  if (!key || view.is_past(key->bucket, key->generation)) return std::nullopt;
+  return kv::ArcId(view.arc_of(key->token), kv::family_of(view, *key), view.ring().arc_count());
+}
+
+Error only_copy_lost(std::string_view bucket) {
+  return {ErrorCode::not_found, fmt::format("a key of bucket {} has no other replica", bucket)};
+}
+
 struct UnreadableKeyCount {
-  engine::Range lost;
+  engine::Damage damage;
+  std::function<bool(std::string_view)> wanted = [](std::string_view) { return true; };
   /// A row of `names`, after those of secondary indexes. Empty at the end.
   std::string next = kv::prefix_end(std::string(1, kv::index_row_tag));
   std::map<std::string, std::uint64_t> by_bucket;
@@ -140,16 +163,27 @@ Status continue_key_count(engine::Db& db, UnreadableKeyCount& count) {
     const std::uint64_t generation = name.varint();
     if (!entry || !name.ok()) continue;
     const std::string key = kv::data_key({entry->token, bucket, generation, name.rest()});
-    if (key < count.lost.start || key >= count.lost.end) continue;
     if (count.by_bucket.size() == counted_buckets_max && !count.by_bucket.contains(bucket))
       continue;
-    // Without next(), which may enter a corrupt block behind the key.
-    const auto row = db.scan(kv::data_table, {key, key + '\0'}, {.fill_cache = false});
-    row->seek_to_first();
-    if (!row->status()) ++count.by_bucket[bucket];
+    if (count.wanted(key) && engine::is_lost(db, count.damage, key)) ++count.by_bucket[bucket];
   }
   count.next = rows->valid() ? rows->key() : std::string_view();
   return rows->status();
+}
+
+/// Reads a piece of the key index or, after its end, the files in `arc`.
+Status continue_search(engine::Db& db, UnreadableKeyCount& count, kv::ArcId arc) {
+  if (const Result<bool> indexed = kv::is_indexed(db); !indexed || !*indexed)
+    return Error{ErrorCode::not_found,
+                 "the key index is incomplete, and a bucket has no other replica"};
+  if (!count.next.empty()) return continue_key_count(db, count);
+  const engine::Damage part{count.damage.file, kv::data_table,
+                            part_in_arc(*count.damage.lost, arc)};
+  if (part.lost->start >= part.lost->end) return {};
+  const auto key = engine::find_lost_key(db, part, count.wanted);
+  if (!key) return key.error();
+  if (*key) ++count.by_bucket[std::string(kv::parse_data_key(**key)->bucket)];
+  return {};
 }
 
 }  // namespace
@@ -157,9 +191,7 @@ Status continue_key_count(engine::Db& db, UnreadableKeyCount& count) {
 Task<Status> check_block_copies(const RebuildParts& parts, engine::Range lost) {
   const std::vector<kv::ArcId> arcs = co_await parts.node.homes.homes().arcs();
   for (const kv::ArcId arc : arcs) {
-    engine::Range range = kv::arc_range(arc);
-    range.start = std::max(range.start, lost.start);
-    if (range.end.empty() || lost.end < range.end) range.end = lost.end;
+    engine::Range range = part_in_arc(lost, arc);
     if (range.start >= range.end) continue;
     const Status found = co_await check_arc_copies(parts, arc, std::move(range));
     if (!found) co_return found;
@@ -168,18 +200,59 @@ Task<Status> check_block_copies(const RebuildParts& parts, engine::Range lost) {
 }
 
 Task<Status> check_value_copies(const RebuildParts& parts, std::string data_key) {
-  const Result<kv::DataKey> key = kv::parse_data_key(data_key);
-  if (!key) co_return Status();
   const std::shared_ptr<const cluster::View> view = parts.node.metadata.view();
-  const kv::ArcId arc(view->arc_of(key->token), kv::family_of(*view, *key),
-                      view->ring().arc_count());
+  const std::optional<kv::ArcId> arc = arc_of_live_key(*view, data_key);
+  if (!arc) co_return Status();
+  if (kv::sources_needed(*view, view->replicas(arc->arc, arc->n).reads, parts.node.self) == 0)
+    co_return only_copy_lost(kv::parse_data_key(data_key)->bucket);
   engine::Range range{data_key, data_key + '\0'};
-  co_return co_await check_arc_copies(parts, arc, std::move(range));
+  co_return co_await check_arc_copies(parts, *arc, std::move(range));
 }
 
-Task<std::string> count_unreadable_keys(const RebuildParts& parts, engine::Range lost) {
+Status check_removal_markers(engine::Db& db, const engine::Damage& damage,
+                             const std::set<kv::ArcId>& arcs) {
+  if (damage.table != kv::clocks_table) return {};
+  const auto marker = engine::find_lost_key(db, damage, [&arcs](std::string_view key) {
+    const Result<kv::ArcId> arc = kv::parse_drop_key(key);
+    return arc && arcs.contains(*arc);
+  });
+  if (!marker) return marker.error();
+  return *marker ? Error{ErrorCode::not_found, "an affected arc has no other replica"} : Status();
+}
+
+// The key index has the keys that would vanish, and older files the deleted ones that would return.
+Task<Status> check_only_copies(const RebuildParts& parts, engine::Damage damage,
+                               std::set<kv::ArcId> arcs, std::string& bucket) {
+  engine::Db& db = parts.node.db;
   const auto count = std::make_shared<UnreadableKeyCount>();
-  count->lost = std::move(lost);
+  count->damage = damage;
+  count->wanted = [view = parts.node.metadata.view(), arcs](std::string_view key) {
+    const std::optional<kv::ArcId> arc = arc_of_live_key(*view, key);
+    return arc && arcs.contains(*arc);
+  };
+  std::vector<kv::ArcId> left = co_await parts.node.homes.homes().arcs();
+  std::erase_if(left, [&arcs](kv::ArcId arc) { return !arcs.contains(arc); });
+  if (!left.empty() && damage.table != kv::data_table) {
+    auto work = [&db, damage, arcs] { return check_removal_markers(db, damage, arcs); };
+    auto checking = on_lane<void>(parts.lane, std::move(work));
+    co_return co_await std::move(checking);
+  }
+  while (!left.empty() && count->by_bucket.empty()) {
+    if (parts.node.closing) co_return Error{ErrorCode::closed, "this node is shutting down"};
+    auto work = [&db, count, arc = left.back()] { return continue_search(db, *count, arc); };
+    if (count->next.empty()) left.pop_back();
+    auto searching = on_lane<void>(parts.lane, std::move(work));
+    const Status searched = co_await std::move(searching);
+    if (!searched) co_return searched;
+  }
+  if (count->by_bucket.empty()) co_return Status();
+  bucket = count->by_bucket.begin()->first;
+  co_return only_copy_lost(bucket);
+}
+
+Task<std::string> count_unreadable_keys(const RebuildParts& parts, engine::Damage damage) {
+  const auto count = std::make_shared<UnreadableKeyCount>();
+  count->damage = std::move(damage);
   const Instant end = parts.node.clock.now() + key_count_time_max;
   while (!count->next.empty() && !parts.node.closing && parts.node.clock.now() < end) {
     auto work = [&db = parts.node.db, count] { return continue_key_count(db, *count); };

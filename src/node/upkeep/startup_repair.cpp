@@ -10,10 +10,12 @@
 #include "node/recovery.hpp"
 #include "node/repaired_meta.hpp"
 #include "node/storage.hpp"
+#include "node/upkeep/good_copies.hpp"
 
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -89,22 +91,21 @@ bool has_other_members(engine::Db* meta, const NodeConfig& config, const OpenDat
   return wrote && *wrote;
 }
 
-bool all_arcs_have_other_replicas(engine::Db& meta) {
+// `data` is null if it did not open. It is then unknown whose keys the repair would lose.
+bool has_copies_of_loss(engine::Db& meta, engine::Db* data) {
   const Result<Standing> standing = look(meta);
   if (!standing || !standing->state) return false;
   const cluster::View view = cluster::view_of(*standing->state);
-  const auto is_other = [&](NodeId node) {
-    const cluster::Node* const member = view.node(node);
-    return node != standing->identity.node && member != nullptr && !member->lost;
-  };
-  for (const unsigned family : view.families())
-    for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
-      const cluster::Replicas replicas = view.replicas(arc, family);
-      if (replicas.contains(standing->identity.node) &&
-          std::ranges::none_of(replicas.reads, is_other))
-        return false;
-    }
-  return true;
+  const NodeId self = standing->identity.node;
+  const std::set<kv::ArcId> arcs = kv::unreplicated_arcs(view, self);
+  if (arcs.empty()) return true;
+  if (data == nullptr || !kv::shares_an_arc(view, self) || !data->verify()) return false;
+  engine::Maintenance& upkeep = engine::maintenance(*data);
+  return std::ranges::all_of(upkeep.health().damaged, [&](const engine::DamagedFile& file) {
+    const Result<engine::Damage> damage = upkeep.assess(file.number);
+    return damage && (!damage->lost || (damage->table != kv::data_table &&
+                                        check_removal_markers(*data, *damage, arcs)));
+  });
 }
 
 // A repair may lose the row that ties the data database to the node's identity. Restoring it is
@@ -133,7 +134,7 @@ Status open_or_repair(Storage& storage, FileSystem& files, const NodeConfig& con
     return identity.error();
 
   RepairableDatabase data{config.directory + "/data", open.data, read_arc_rows, {}, {}};
-  data.is_replicated = [&](engine::Db*) { return all_arcs_have_other_replicas(*storage.meta); };
+  data.is_replicated = [&](engine::Db* db) { return has_copies_of_loss(*storage.meta, db); };
   data.repair.salvage = true;  // the clocks are given up, so a gap in the log does no harm
   data.repair.tables = kv::data_tables();
   auto data_db = open_repairing(files, data);

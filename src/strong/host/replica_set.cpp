@@ -89,22 +89,22 @@ void ReplicaSet::refresh() {
 }
 
 bool ReplicaSet::discard(const engine::Damage& damage) {
-  if (!attached_) return false;
   // The same file comes again with a wider range if its damage has grown.
   const std::uint64_t name = hash64(damage.lost->end, hash64(damage.lost->start, damage.file));
   if (damaged_file_ != name) {
     damaged_file_ = name;
     lost_ = {damage.table, *damage.lost};
-    std::set<ShardId> known = stored_;
-    for (const auto& [id, assignment] : assigned_) known.insert(id);
-    for (const ShardId id : known) {
-      if (!is_affected(replica_range(id), lost_.keys)) continue;
-      damaged_.insert(id);
-      retire(id);
-    }
+    for (const ShardId id : stored_) mark_if_damaged(id);
+    for (const auto& [id, assignment] : assigned_) mark_if_damaged(id);
     refresh();
   }
-  return damaged_.empty();
+  return attached_ && survey_tried_ && damaged_.empty();
+}
+
+void ReplicaSet::mark_if_damaged(ShardId id) {
+  if (!damaged_file_ || !is_affected(replica_range(id), lost_.keys)) return;
+  damaged_.insert(id);
+  retire(id);
 }
 
 void ReplicaSet::repair(const std::vector<std::string>& keys) {
@@ -145,11 +145,8 @@ Task<void> ReplicaSet::run() {
 
 // False if something failed and must be tried again.
 Task<bool> ReplicaSet::reconcile() {
-  bool done = true;
-  if (!surveyed_) {
-    const Status surveyed = co_await survey_disk();
-    done = surveyed.has_value();
-  }
+  if (!surveyed_) surveyed_ = co_await survey_disk();
+  bool done = surveyed_;
   std::vector<ShardId> ids;  // those to open first
   ids.reserve(assigned_.size() + stored_.size());
   for (const auto& [id, assignment] : assigned_) ids.push_back(id);
@@ -179,15 +176,23 @@ Task<bool> ReplicaSet::reconcile() {
   co_return done;
 }
 
-Task<Status> ReplicaSet::survey_disk() {
-  auto work = [&db = host_.db()] { return stored_replicas(db); };
-  auto listing = on_lane<std::set<ShardId>>(*host_.storage.upkeep_lane, std::move(work));
-  const Result<std::set<ShardId>> ids = co_await std::move(listing);
-  if (!ids) co_return ids.error();
-  for (const ShardId id : *ids)
-    if (is_mine_(id)) stored_.insert(id);
-  surveyed_ = true;
-  co_return Status();
+// False if a table is unreadable. The other one and the view then name the replicas to be marked.
+Task<bool> ReplicaSet::survey_disk() {
+  bool complete = true;
+  std::set<ShardId> found;
+  for (engine::TableId table = shard_log_table; table <= shard_rows_table; ++table) {
+    auto work = [&db = host_.db(), table] { return stored_replicas(db, table); };
+    auto listing = on_lane<std::set<ShardId>>(*host_.storage.upkeep_lane, std::move(work));
+    Result<std::set<ShardId>> ids = co_await std::move(listing);
+    if (ids) found.merge(*ids);
+    complete = complete && ids.has_value();
+  }
+  if (!complete)
+    for (const auto& [id, assignment] : assigned_) found.insert(id);
+  for (const ShardId id : found)
+    if (is_mine_(id) && stored_.insert(id).second) mark_if_damaged(id);
+  survey_tried_ = true;
+  co_return complete;
 }
 
 // The disk must have all that the replica's predecessor wrote.

@@ -49,7 +49,8 @@ class ReplicaSet {
  private:
   Task<void> run();
   Task<bool> reconcile();
-  Task<Status> survey_disk();
+  Task<bool> survey_disk();
+  void mark_if_damaged(ShardId id);
   Task<void> settle(ShardId id);
   Task<Status> open(ShardId id);
   Task<Status> remove(ShardId id);
@@ -70,6 +71,7 @@ class ReplicaSet {
   std::map<ShardId, std::string> failures_;
   std::uint64_t attachment_ = 0;  // counts attach() and detach()
   bool attached_ = false;
+  bool survey_tried_ = false;
   bool surveyed_ = false;
   bool working_ = false;
   bool changed_ = false;

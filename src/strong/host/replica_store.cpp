@@ -355,18 +355,16 @@ Status mark_instance(const ShardDisk& disk, ShardId id, Era group, std::string_v
   return commit_durably(*disk.meta, std::move(batch));
 }
 
-Result<std::set<ShardId>> stored_replicas(engine::Db& db) {
+Result<std::set<ShardId>> stored_replicas(engine::Db& db, engine::TableId table) {
   std::set<ShardId> ids;
-  for (const engine::TableId table : {shard_log_table, shard_rows_table}) {
-    const auto rows = db.scan(table, {});
-    for (rows->seek_to_first(); rows->valid();) {
-      const std::optional<ShardId> id = replica_of_key(rows->key());
-      if (!id) return inconsistent_replica("a key belongs to no shard");
-      ids.insert(*id);
-      rows->seek(replica_range(*id).end);
-    }
-    if (Status read = rows->status(); !read) return read.error();
+  const auto rows = db.scan(table, {});
+  for (rows->seek_to_first(); rows->valid();) {
+    const std::optional<ShardId> id = replica_of_key(rows->key());
+    if (!id) return inconsistent_replica("a key belongs to no shard");
+    ids.insert(*id);
+    rows->seek(replica_range(*id).end);
   }
+  if (Status read = rows->status(); !read) return read.error();
   return ids;
 }
 

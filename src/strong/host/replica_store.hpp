@@ -72,8 +72,8 @@ Result<StoredReplica> open_replica(const ShardDisk& disk, const ReplicaOrder& or
 /// other copy, as on a volume that is not mounted, will start as `forgot`.
 Status mark_instance(const ShardDisk& disk, ShardId id, Era group, std::string_view instance);
 
-/// The replicas of which anything is stored.
-Result<std::set<ShardId>> stored_replicas(engine::Db& db);
+/// The replicas of which anything is stored in `table`.
+Result<std::set<ShardId>> stored_replicas(engine::Db& db, engine::TableId table);
 /// Deletes the replica unless it has seen a later epoch than `epoch`. Returns whether it did.
 Result<bool> delete_replica(engine::Db& db, ShardId id, Epoch epoch);
 /// engine::discard_range(), which is skipped if the range is empty already.

@@ -352,6 +352,38 @@ paths:
               schema: { type: object, required: [tables], properties: { tables: { type: array, items: { $ref: "#/components/schemas/DynamoTable" } } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
+  /v1/triggers/{bucket}/{key}:
+    parameters:
+      - { $ref: "#/components/parameters/bucket" }
+      - { name: key, in: path, required: true, schema: { type: string }, description: "The key of the trigger's checkpoint: BUCKET/TABLE/NAME.", example: dynamodb/orders/log }
+    put:
+      operationId: put_trigger_report
+      tags: [buckets]
+      summary: Record the lag of a trigger
+      description: >-
+        Needs write on the key, history on the table, and feature level 7. Gives 409 for a second lag within the same second, and 422 for a
+        new report if the cluster has 1,000 or the table 32.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                lag_seconds: { type: integer, minimum: 0, description: "The age of its oldest undelivered record. If absent, an earlier report is kept, and a first one has 0." }
+      responses:
+        "204": { description: The report is recorded. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
+    delete:
+      operationId: delete_trigger_report
+      tags: [buckets]
+      summary: Clear the report of a trigger
+      description: Its lag is not monitored until the next report. Needs delete on the key, and feature level 7.
+      responses:
+        "204": { description: No report is recorded. }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
   /v1/indexes/{bucket}:
     parameters: [{ $ref: "#/components/parameters/bucket" }]
     get:

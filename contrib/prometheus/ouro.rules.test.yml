@@ -335,6 +335,22 @@ tests:
               summary: The continuous backup is 10m 0s behind
               fix: Start ouro backup follow, or read its log. If it ended on purpose, run ouro api DELETE /v1/backup/last/follower
 
+  - name: a trigger alerts after five minutes of lag, unless a node has a newer report
+    interval: 1m
+    input_series:
+      - {series: 'ouro_trigger_lag_seconds{job="ouro",instance="n1",checkpoint_bucket="c",trigger="b/t/dead"}', values: "0+60x10"}
+      - {series: 'ouro_trigger_lag_seconds{job="ouro",instance="n1",checkpoint_bucket="c",trigger="b/t/live"}', values: "0+60x10"}
+      - {series: 'ouro_trigger_lag_seconds{job="ouro",instance="n2",checkpoint_bucket="c",trigger="b/t/live"}', values: "60x10"}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: OuroTriggerLags}
+      - eval_time: 10m
+        alertname: OuroTriggerLags
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro, checkpoint_bucket: c, trigger: b/t/dead}
+            exp_annotations:
+              summary: Trigger b/t/dead is 10m 0s behind
+              fix: Start it, or read its log. If it ended on purpose, run ouro api DELETE /v1/triggers/c/b/t/dead
+
   - name: a bucket alerts before it reaches its quota
     interval: 1m
     input_series:

@@ -271,6 +271,17 @@ groups:
           summary: "The continuous backup is {{ $value | humanizeDuration }} behind"
           fix: "Start ouro backup follow, or read its log. If it ended on purpose, run ouro api DELETE /v1/backup/last/follower"
 
+  - name: ouro-triggers
+    rules:
+      # The minimum ignores a node that is cut off, and so has an old report.
+      - alert: OuroTriggerLags
+        expr: min by (job, checkpoint_bucket, trigger) (ouro_trigger_lag_seconds) > 300
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Trigger {{ $labels.trigger }} is {{ $value | humanizeDuration }} behind"
+          fix: "Start it, or read its log. If it ended on purpose, run ouro api DELETE /v1/triggers/{{ $labels.checkpoint_bucket }}/{{ $labels.trigger }}"
+
   - name: ouro-autopilot
     rules:
       - alert: OuroAutopilotRefuses

@@ -238,6 +238,7 @@ api_cold = {
     'dynamodb/tables/table_protection.cpp',
     'dynamodb/tables/table_requests.cpp',
     'dynamodb/tables/table_routes.cpp',
+    'dynamodb/streams/trigger_route.cpp',
   ),
 }
 

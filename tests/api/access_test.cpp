@@ -118,7 +118,8 @@ Users expected_users(const Route& route, const Users& everybody) {
   if (path == "/v1/leases/{bucket}/{key}") return {"admin", "locker", "operator", "owner"};
   if (path.starts_with("/v1/leases/") || path.starts_with("/v1/locks/")) return {"admin", "locker"};
   if (path == "/v1/shards/{bucket}/recover") return {"admin", "operator", "owner"};
-  if (path == "/v1/kv/{bucket}/{key}" || path.starts_with("/v1/debug/key"))
+  if (path == "/v1/kv/{bucket}/{key}" || path.starts_with("/v1/debug/key") ||
+      path.starts_with("/v1/triggers/"))
     return {"admin", reads ? "reader" : route.method == HttpMethod::put ? "writer" : "deleter"};
   if (path == "/v1/kv/{bucket}") return reads ? Users{"admin", "lister"} : Users{"admin"};
   if (path.starts_with("/v1/query/")) return {"admin", "lister"};  // the handler demands read too

@@ -1,4 +1,4 @@
-// The record of the last successful backup.
+// The record of the last successful backup, and the reports of the follower and of triggers.
 #include "cluster/state/follower.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
@@ -66,6 +66,26 @@ TEST_CASE("the report of a follower is kept in snapshots, and counts only for it
   refused(state, RecordFollower{FollowerRecord{"/d", 1, {{"b", {1, 3, 2}}}}});
   done(state, RecordFollower());
   CHECK_FALSE(state.follower.has_value());
+}
+
+TEST_CASE("the reports of triggers are bounded, removable and kept in snapshots") {
+  State state = founded_at(7, 3);
+  const auto report = [](std::size_t table, std::size_t name, std::uint64_t time = 1) {
+    return TriggerReport{"c", "b/" + std::to_string(table) + "/" + std::to_string(name), time, 9};
+  };
+  for (std::size_t name = 0; name < StateLimits::triggers_per_table; ++name)
+    done(state, RecordTrigger{report(1, name)});
+  refused(state, RecordTrigger{report(1, 99)});
+  done(state, RecordTrigger{report(10, 0)});
+  while (state.triggers.size() < StateLimits::triggers)
+    state.triggers.push_back(report(state.triggers.size(), 0));
+  refused(state, RecordTrigger{report(2, 0)});
+  done(state, RecordTrigger{report(1, 0, 5)});
+  CHECK(state.triggers.front().delivered_us == 5);
+  done(state, RecordTrigger{report(1, 0), true});
+  unchanged(state, RecordTrigger{report(1, 0), true});
+  done(state, RecordTrigger{report(1, 99)});
+  CHECK((decode_state(encode_state(state))->triggers == state.triggers));
 }
 
 }  // namespace

@@ -52,6 +52,7 @@ class Reference(ClusterTest):
         self.assertEqual(created.returncode, 0, created.stderr)
         self.cluster.nodes[0].ask("PUT", "/v1/backup/last/follower", '{"destination":"/d","buckets":[]}')
         self.fill_table()
+        self.cluster.nodes[0].ask("PUT", "/v1/triggers/triggers/dynamodb/items/log", "{}")
         # Only a node with a fault has ouro_node_fault. This one keeps its previous certificate.
         (self.cluster.directory / "security/nodes/n1/node.crt").write_text("not a certificate\n")
         # These have no samples until background work has produced them.

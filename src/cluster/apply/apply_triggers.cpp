@@ -20,7 +20,7 @@ Status check_new_trigger(const State& state, const TriggerReport& report) {
       std::cmp_greater_equal(same_table, StateLimits::triggers_per_table))
     return invalid("at most " + std::to_string(StateLimits::triggers) +
                    " triggers can report, and " + std::to_string(StateLimits::triggers_per_table) +
-                   " of one table; remove unused reports with ouro trigger --forget");
+                   " of one table; remove unused reports with DELETE /v1/triggers/BUCKET/KEY");
   return check_bucket_name(report.bucket);
 }
 

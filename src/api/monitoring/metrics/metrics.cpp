@@ -15,7 +15,7 @@ std::string Metrics::text(MetricsFormat format) const {
   write_access(out, instruments_);
   write_usage(out, instruments_);
   write_traces(out, traffic_.spans);
-  write_cluster(out, instruments_);
+  write_cluster(out, instruments_, vitals->now);
   write_autopilot(out, instruments_);
   write_regions(out, *vitals);
   write_clocks(out, instruments_);

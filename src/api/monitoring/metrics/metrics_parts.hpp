@@ -20,7 +20,7 @@ void write_http(Exposition& out, const std::vector<const HttpCounts*>& loops);
 void write_access(Exposition& out, const Instruments& instruments);
 void write_usage(Exposition& out, const Instruments& instruments);
 void write_traces(Exposition& out, const SpanSink* spans);
-void write_cluster(Exposition& out, const Instruments& instruments);
+void write_cluster(Exposition& out, const Instruments& instruments, WallTime now);
 void write_regions(Exposition& out, const Vitals& vitals);
 void write_clocks(Exposition& out, const Instruments& instruments);
 void write_hints(Exposition& out, const Instruments& instruments, const Vitals& vitals);

@@ -39,7 +39,7 @@ void write_identity(Exposition& out, const Instruments& instruments, const Vital
   for (const std::string& code : codes) out.sample(1, {{"code", code}});
 }
 
-void write_cluster(Exposition& out, const Instruments& instruments) {
+void write_cluster(Exposition& out, const Instruments& instruments, WallTime now) {
   const auto view = instruments.metadata.view();
   const auto liveness = instruments.administration.liveness();
   std::map<State, std::size_t> nodes{{State::alive, 1}, {State::suspect, 0}, {State::dead, 0}};
@@ -70,6 +70,11 @@ void write_cluster(Exposition& out, const Instruments& instruments) {
   out.gauge("ouro_backup_restorable_timestamp_seconds",
             "Newest restorable time of the slowest followed bucket; absent without a follower.");
   if (state->follower) out.sample(number(cluster::followed_until(*state->follower)) / 1e6);
+  out.gauge("ouro_trigger_lag_seconds",
+            "A trigger's last reported lag, plus the age of that report.");
+  for (const cluster::TriggerReport& report : state->triggers)
+    out.sample(number(cluster::seconds_since(report.delivered_us, now).count()),
+               {{"checkpoint_bucket", report.bucket}, {"trigger", report.key}});
 
   if (liveness->members.size() > peers_max) return;
   out.gauge("ouro_peer_round_trip_seconds", "Median round-trip time of recent probes to a peer.");

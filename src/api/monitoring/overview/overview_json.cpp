@@ -129,6 +129,7 @@ class Overview {
     now_.exposures = cluster::exposures(state);
     now_.autopilot = autopilot_advice(state);
     now_.tables = table_advice(state, parts_.vitals);
+    for (Advice& each : trigger_advice(state, parts_.wall)) now_.tables.push_back(std::move(each));
     look_at_holders();
 
     const std::vector<Advice> advice = advise(now_);

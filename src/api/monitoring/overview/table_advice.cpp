@@ -83,4 +83,22 @@ std::vector<Advice> table_advice(const cluster::State& state,
   return advice;
 }
 
+// Only information, because the cluster is not degraded: scripts wait for the status "healthy".
+std::vector<Advice> trigger_advice(const cluster::State& state, WallTime now) {
+  constexpr std::chrono::minutes lag_max{5};  // as in the alert OuroTriggerLags
+  std::vector<Advice> advice;
+  for (const cluster::TriggerReport& report : state.triggers) {
+    const std::chrono::seconds lag = cluster::seconds_since(report.delivered_us, now);
+    if (lag <= lag_max) continue;
+    advice.push_back(
+        {Severity::info, "trigger_lags",
+         fmt::format("trigger {0} is {1} min behind, and last reported {2} min ago: start it or "
+                     "read its log, or clear the report with ouro api DELETE /v1/triggers/{3}/{0}",
+                     report.key, lag.count() / 60,
+                     cluster::seconds_since(report.reported_us, now).count() / 60, report.bucket),
+         "ouro trigger TABLE --name NAME --url URL"});
+  }
+  return advice;
+}
+
 }  // namespace ouro::api

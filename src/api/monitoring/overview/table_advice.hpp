@@ -1,4 +1,4 @@
-// Compares the settings of DynamoDB tables with what the cluster provides. Pure.
+// Advice on DynamoDB tables: settings that the cluster does not meet, and triggers that lag. Pure.
 #pragma once
 
 #include "api/monitoring/documents/document.hpp"
@@ -37,5 +37,8 @@ struct UnmetSetting {
 /// One element for each bucket and unmet setting, which names all its tables.
 [[nodiscard]] std::vector<Advice> table_advice(const cluster::State& state,
                                                const std::vector<NodeDocument>& vitals);
+
+/// One element for each trigger that is stuck, slow or not running.
+[[nodiscard]] std::vector<Advice> trigger_advice(const cluster::State& state, WallTime now);
 
 }  // namespace ouro::api

@@ -87,6 +87,31 @@ TEST_CASE("a handler's response says how many records need no retry") {
   CHECK(handler_outcome(Error{ErrorCode::timeout, "late"}, three_records()).handled == 0);
 }
 
+TEST_CASE("only a failure that a record may have caused uses its retries") {
+  const auto rejects = [](const Result<net::HttpClientResponse>& response, bool reused = false) {
+    return !handler_outcome(response, three_records(), reused).unavailable;
+  };
+  for (const unsigned status : {429U, 502U, 503U, 504U})
+    CHECK_FALSE(rejects(net::HttpClientResponse{status, {}, ""}));
+  for (const unsigned status : {400U, 413U, 500U, 501U, 505U})
+    CHECK(rejects(net::HttpClientResponse{status, {}, ""}));
+  for (const ErrorCode code : {ErrorCode::unreachable, ErrorCode::untrusted})
+    CHECK_FALSE(rejects(Error{code, ""}));
+  for (const ErrorCode code : {ErrorCode::timeout, ErrorCode::connection_lost}) {
+    CHECK(rejects(Error{code, ""}));
+    CHECK_FALSE(rejects(Error{code, ""}, true));
+  }
+}
+
+TEST_CASE("the parts of a dead letter are JSON together, even if they are of two attempts") {
+  const std::string text(1'500'000, 'x'), event = R"({"Records":")" + text + "\"}";
+  const Names first = dead_letter_parts(event, "cut \xc3"), second = dead_letter_parts(event, "");
+  REQUIRE(first.size() == 2);
+  const nlohmann::json letter = nlohmann::json::parse(first.at(0) + second.at(1));
+  CHECK((letter.at("Records") == text));
+  CHECK((letter.at("error") == "cut \uFFFD"));
+}
+
 TEST_CASE("a handler's URL has the default port of its scheme") {
   const auto parts = [](const char* url) -> std::string {
     const Result<net::HttpClientRequest> request = handler_request(url);

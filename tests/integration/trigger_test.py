@@ -3,7 +3,10 @@
 import contextlib
 import http.server
 import json
+import os
 import pathlib
+import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -16,7 +19,8 @@ from access_test import Users
 from cluster import run_ouro, wait_until
 from dynamodb_fixture import DynamoDBTest, connect, create_table, stream
 
-EXAMPLE = pathlib.Path(__file__).resolve().parents[2] / "examples" / "python" / "stream_handler.py"
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+EXAMPLE = ROOT / "examples" / "python" / "stream_handler.py"
 SECONDS = 30
 
 
@@ -56,10 +60,11 @@ class TriggerTest(DynamoDBTest):
     def ouro(self, *words):
         done = run_ouro(*words, *self.cluster.cli_flags())
         self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
 
-    def use_bucket(self, name, *properties):
-        """The source becomes a table in a new bucket with one shard, written through the last node."""
-        self.ouro("bucket", "set", name, "conflict=strong", "type=dynamodb", "shards=1", *properties)
+    def use_bucket(self, name, *properties, shards=1):
+        """The source becomes a table in a new bucket, written through the last node."""
+        self.ouro("bucket", "set", name, "conflict=strong", "type=dynamodb", f"shards={shards}", *properties)
         resource = connect(self.cluster.nodes[-1].port, path=f"/v1/dynamodb/{name}")
         self.addCleanup(resource.meta.client.close)
         self.source = create_table(resource, "orders", {"id": "S"}, **stream())
@@ -92,6 +97,29 @@ class TriggerTest(DynamoDBTest):
     def await_change(self, number, keys="a"):
         wait_until(lambda: all(number in self.seen(key) for key in keys), SECONDS, f"change {number} is delivered")
 
+    def reject(self, number):
+        self.handler.respond = lambda records: (
+            (500, "poison") if any(change_of(record)[1] == number for record in records) else (200, None))
+
+    def switch_stream(self, **specification):
+        self.source.update(**specification or {"StreamSpecification": {"StreamEnabled": False}})
+        self.source.wait_until_exists(WaiterConfig={"Delay": 0.05, "MaxAttempts": 600})
+
+    def follow_hint(self, process):
+        """Returns the exit code of the advised command."""
+        self.assertEqual(process.wait(SECONDS), 1, process.output())
+        words = shlex.split(re.search("run: ouro (.*)", process.output())[1])
+        return run_ouro(*words, *self.cluster.cli_flags()).returncode
+
+    def report(self, method, body=None, name="test"):
+        return self.cluster.nodes[0].ask(method, f"/v1/triggers/triggers/dynamodb/{self.source.name}/{name}", body)
+
+    def lag(self):
+        """-1 without a report."""
+        metrics = self.cluster.nodes[0].ask("GET", "/metrics").body.decode()
+        sample = re.search(rf'^ouro_trigger_lag_seconds.*/{self.source.name}/test"}} (\d+)', metrics, re.M)
+        return int(sample[1]) if sample else -1
+
 
 class Delivery(TriggerTest):
     def test_the_example_prints_a_change_also_if_it_starts_late(self):
@@ -103,14 +131,14 @@ class Delivery(TriggerTest):
     def test_failures_are_retried_from_the_first_failed_record(self):
         def respond(records):
             failures = [{"itemIdentifier": records[-1]["dynamodb"]["SequenceNumber"]}]
-            script = {1: (500, None), 2: (200, {"errorType": "E"}), 3: (200, {"batchItemFailures": failures})}
+            script = {1: (503, None), 2: (200, {"batchItemFailures": failures}), 3: (200, {"errorType": "E"})}
             return script.get(len(self.handler.batches), (200, None))
         self.handler.respond = respond
         for number in (1, 2, 3):
             self.put(number)
         self.trigger("--from", "oldest", "--batch", "2")
         self.await_change(3)
-        self.assertEqual(self.seen(), [1, 2, 1, 2, 1, 2, 2, 3])
+        self.assertEqual(self.seen(), [1, 2, 1, 2, 2, 2, 3])
         self.assertEqual(self.handler.batches[0][0]["eventSourceARN"], self.source.latest_stream_arn)
 
     def test_latest_is_remembered_before_the_first_record(self):
@@ -176,9 +204,21 @@ class Delivery(TriggerTest):
         process = self.trigger()
         self.put(1)
         self.source.update(StreamSpecification={"StreamEnabled": False})
-        self.assertEqual(process.wait(SECONDS), 1, process.output())
-        self.assertRegex(process.output(), "(?s)stream has ended.*ouro del triggers dynamodb/")
+        self.assertEqual(self.follow_hint(process), 3)
+        self.assertIn("stream has ended", process.output())
         self.assertEqual(self.seen(), [1])
+
+    def test_the_advice_leads_through_every_later_stream(self):
+        process = self.trigger()
+        for number in (1, 2):
+            self.switch_stream()
+            self.switch_stream(**stream())
+            self.put(number)
+        for _ in range(2):
+            self.assertEqual([self.follow_hint(process), self.follow_hint(process)], [0, 0])
+            process = self.trigger()
+        self.await_change(2)
+        self.assertEqual(self.seen(), [1, 2])
 
     def test_a_table_without_a_stream_is_rejected(self):
         self.source = self.table(suffix="2")
@@ -194,19 +234,154 @@ class Delivery(TriggerTest):
         self.await_change(1)
 
     def test_trimmed_records_are_reported_and_not_skipped(self):
-        self.use_bucket("small", "history_mib=1")
+        self.use_bucket("small", "history_mib=1", shards=2)
         process = self.trigger()
+        self.put(1, "bcdefghijklmnopqrstu")
+        self.await_change(1, "bcdefghijklmnopqrstu")
         process.terminate()
         process.wait(SECONDS)
         for number in range(5):
             self.source.put_item(Item={"id": "a", "n": number, "text": "x" * 300_000})
         wait_until(lambda: b"history_short" in self.cluster.nodes[0].ask("GET", "/v1/overview").body,
                    SECONDS, "the loss is reported", 0.2)
-        self.assertEqual(self.trigger(says="TrimmedDataAccessException").wait(SECONDS), 1)
+        self.handler.batches.clear()
+        self.assertEqual(self.follow_hint(self.trigger(says="TrimmedDataAccessException")), 0)
         self.assertEqual(self.seen(), [])
-        self.ouro("del", "triggers", "small/orders/test")
-        self.trigger("--from", "oldest")
+        self.trigger()
+        self.put(2, "bcdefghijklmnopqrstu")
+        self.await_change(2, "bcdefghijklmnopqrstu")
         self.await_change(4)
+        self.assertEqual({tuple(self.seen(key)) for key in "bcdefghijklmnopqrstu"}, {(2,)})
+
+
+class DeadLetters(TriggerTest):
+    def letter_keys(self, bucket="triggers"):
+        return self.ouro("scan", bucket, "--prefix", f"dynamodb/{self.source.name}/test/dead/").decode().split()
+
+    def run_recipe(self):
+        script = re.search("(?s)```bash\n(set -e.*?)```", (ROOT / "docs/reference/triggers.md").read_text())[1]
+        script = script.replace("orders/log", f"{self.source.name}/test").replace(":9000", f":{self.port}")
+        command = f'ouro() {{ {shlex.quote(str(cluster.OURO))} "$@" {shlex.join(self.flags)}; }}\n'
+        return subprocess.run(["bash", "-c", command + script], env={**os.environ, "no_proxy": "*"},
+                              capture_output=True, timeout=4 * SECONDS).returncode
+
+    def test_a_rejected_batch_is_halved_and_its_record_is_passed_only_with_the_option(self):
+        self.reject(2)
+        for number in (1, 2, 3, 4):
+            self.put(number)
+        process = self.trigger("--from", "oldest")
+        wait_until(lambda: len(self.handler.batches) >= 7, SECONDS, "the record is retried")
+        process.terminate()
+        process.wait(SECONDS)
+        self.assertEqual((self.seen()[:7], set(self.seen()[7:]), self.letter_keys()), ([1, 2, 3, 4, 1, 2, 1], {2}, []))
+        self.handler.batches.clear()
+        process = self.trigger("--retries", "1")
+        wait_until(lambda: self.seen() == [2, 3, 4, 2, 2, 3, 4], SECONDS, self.seen)
+        key, = self.letter_keys()
+        self.assertIn(key, process.output())
+        self.assertEqual(json.loads(self.ouro("get", "triggers", key)),
+                         {"error": 'status 500 "poison"', "Records": self.handler.batches[1]})
+
+    def test_item_failures_use_retries_and_a_busy_handler_does_not(self):
+        statuses = iter([429, 502, 503, 504])
+        self.handler.respond = lambda records: (
+            next(statuses, 200), {"batchItemFailures": [{"itemIdentifier": records[0]["dynamodb"]["SequenceNumber"]}]})
+        self.put(1)
+        self.trigger("--from", "oldest", "--retries", "1", says="stored the dead letter")
+        self.assertEqual(self.seen(), [1] * 6)
+
+    def test_the_shard_waits_until_the_letter_is_stored_without_a_ttl(self):
+        self.ouro("bucket", "set", "narrow", "conflict=strong", "shards=1", "value_max=5000", "ttl=1")
+        self.reject(1)
+        self.source.put_item(Item={"id": "a", "n": 1, "text": "x" * 5000})
+        self.put(2)
+        self.trigger("--from", "oldest", "--retries", "0", "--batch", "1", "--checkpoint-bucket", "narrow",
+                     says="cannot store")
+        wait_until(lambda: len(self.seen()) >= 3, SECONDS, "the record is retried")
+        self.assertEqual(set(self.seen()), {1})
+        self.ouro("bucket", "set", "narrow", "value_max=50000")
+        self.await_change(2)
+        time.sleep(1.5)
+        self.assertEqual(len(self.letter_keys("narrow")), 1)
+
+    def test_a_crash_between_the_letter_and_the_position_leaves_one_letter(self):
+        self.reject(1)
+        process, key = self.trigger("--retries", "0", "--ttl", "2"), f"dynamodb/{self.source.name}/test"
+        position = self.ouro("get", "triggers", key)
+        self.put(1)
+        self.await_output(process, "stored the dead letter")
+        process.kill()
+        process.wait()
+        self.ouro("put", "triggers", key, position.decode())  # on a busy machine, the kill can be late
+        self.trigger("--retries", "0", says="stored the dead letter")
+        self.put(2)
+        self.await_change(2)
+        self.assertEqual(len(self.letter_keys()), 1)
+
+    def test_the_manual_sends_the_largest_records_again(self):
+        self.reject(1)
+        self.put(1)
+        for text in ("\x01" * 409_580, "\x02" * 409_580, "€" * 136_500):  # JSON has six bytes for a control character
+            self.source.put_item(Item={"id": "a", "n": 1, "text": text})
+        self.put(2)
+        self.trigger("--from", "oldest", "--retries", "0", "--batch", "1")
+        self.await_change(2)
+        rejected, keys = self.handler.batches[:-1], self.letter_keys()
+        self.assertEqual(len(keys), 1 + 3 + 5 + 3)
+        for failure in ((500, None), (302, None), (200, {"errorType": "E"})):
+            self.handler.respond = lambda records, failure=failure: failure
+            self.assertEqual((self.run_recipe(), self.letter_keys()), (1, keys))
+        self.handler.batches, self.handler.respond = [], lambda records: (200, {"batchItemFailures": []})
+        self.assertEqual((self.run_recipe(), self.letter_keys()), (0, []))
+        self.assertTrue(self.handler.batches == rejected)
+
+
+class Reports(TriggerTest):
+    def set_lag(self, seconds):
+        body = json.dumps({"lag_seconds": seconds})
+        wait_until(lambda: self.report("PUT", body).status == 204, SECONDS, "the report is accepted", 0.2)
+
+    def findings(self):
+        findings = json.loads(run_ouro("doctor", "--json", *self.flags).stdout)
+        return [each["what"] for each in findings if each.get("code") == "trigger_lags"]
+
+    def test_the_lag_is_the_age_of_the_stuck_record_and_grows_after_death(self):
+        self.reject(1)
+        self.put(1)
+        written = time.monotonic()
+        self.set_lag(1000)
+        time.sleep(2)
+        process = self.trigger("--from", "oldest")
+        wait_until(lambda: self.lag() < 500, SECONDS, "the trigger reports", 0.2)
+        process.kill()
+        wait_until(lambda: time.monotonic() - written - 1.5 < self.lag(), SECONDS, "the lag is that age", 0.2)
+        lag = self.lag()
+        wait_until(lambda: self.lag() > lag, SECONDS, "the lag grows", 0.2)
+
+    def test_doctor_names_a_trigger_that_fails_at_every_start_until_its_report_is_cleared(self):
+        process = self.trigger()
+        wait_until(lambda: self.lag() >= 0, SECONDS, "the trigger reports", 0.2)
+        self.assertEqual(self.findings(), [])
+        self.switch_stream()
+        process.wait(SECONDS)
+        self.set_lag(605)
+        self.trigger().wait(SECONDS)
+        finding, = wait_until(self.findings, SECONDS, "doctor warns", 0.2)
+        self.assertIn(f"{self.source.name}/test is 10 min behind", finding)
+        self.ouro(*finding.split("with ouro ")[1].split())
+        self.assertEqual(self.lag(), -1)
+
+    def test_a_rejected_report_does_not_stop_delivery(self):
+        self.assertEqual({self.report("PUT", "{}", name).status for name in range(32)}, {204})
+        self.trigger(says="cannot report the lag")
+        self.put(1)
+        self.await_change(1)
+
+    def test_invalid_reports_are_rejected(self):
+        self.assertEqual(self.report("PUT", '{"lag_seconds":-1}').status, 400)
+        for name in ("a/b", "%1b", "x" * 300):
+            self.assertEqual({self.report("PUT", "{}", name).status, self.report("DELETE", name=name).status}, {422})
+        self.assertEqual(self.cluster.nodes[0].ask("PUT", "/v1/triggers/triggers/dynamodb/none/a", "{}").status, 422)
 
 
 class Failover(TriggerTest):
@@ -250,17 +425,28 @@ class Secured(Users, TriggerTest):
         file.write_text(self.add_user(user, grants)["token"])
         self.flags = ["--node", f"127.0.0.1:{self.admin.port}", "--ca-file", self.cluster.ca_file, "--token-file", file]
 
+    def assert_cannot_report(self, table):
+        done = run_ouro("api", "PUT", f"/v1/triggers/triggers/dynamodb/{table}/test", "{}", *self.flags)
+        self.assertEqual(done.returncode, 7, done.stderr)
+
     def test_the_documented_grants_suffice_and_the_handler_gets_no_token(self):
         self.ouro("bucket", "set", "triggers", "conflict=strong")
         self.become("loader", "write")
         self.assertEqual(self.trigger(says="error").wait(SECONDS), 7)
+        self.assert_cannot_report(self.source.name)
         imported = run_ouro("import", "-", "--table", self.source.name, *self.flags,
                             stdin=b'{"Item":{"id":{"S":"a"},"n":{"N":"1"}}}')
         self.assertEqual(imported.returncode, 0, imported.stderr)
         self.become("follower", "read", "watch", "history")
-        self.trigger("--from", "oldest")
-        self.await_change(1)
+        self.reject(1)
+        process = self.trigger("--from", "oldest", "--retries", "0", says="stored the dead letter")
         self.assertNotIn("Authorization", self.handler.header_names)
+        wait_until(lambda: self.lag() >= 0, SECONDS, "the trigger reports", 0.2)
+        self.assert_cannot_report("other")
+        self.switch_stream()
+        self.switch_stream(**stream())
+        self.assertEqual(process.wait(SECONDS), 1)
+        self.assertEqual(run_ouro("trigger", self.source.name, "--name", "test", "--resume", *self.flags).returncode, 0)
 
 
 if __name__ == "__main__":

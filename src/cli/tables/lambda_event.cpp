@@ -27,6 +27,12 @@ HandlerOutcome partial_outcome(const nlohmann::json& failures, StreamRecords rec
   return {lowest, "it is in batchItemFailures"};
 }
 
+/// A record can crash or hang its handler, so a missing response counts once the request is sent.
+bool may_have_missed_handler(ErrorCode code, bool reused) {
+  if (code == ErrorCode::timeout || code == ErrorCode::connection_lost) return reused;
+  return code != ErrorCode::unsupported;  // a response that is too large
+}
+
 }  // namespace
 
 std::string sequence_number_of(const nlohmann::json& record) {
@@ -71,12 +77,14 @@ std::string lambda_event(StreamRecords records, const std::string& stream_arn) {
 }
 
 HandlerOutcome handler_outcome(const Result<net::HttpClientResponse>& response,
-                               StreamRecords records) {
+                               StreamRecords records, bool reused) {
   constexpr std::size_t shown_max = 200;
-  if (!response) return {0, response.error().message};
+  if (!response)
+    return {0, response.error().message, may_have_missed_handler(response.error().code, reused)};
   const std::string excerpt = response->body.substr(0, shown_max);
-  if (response->status / 100 != 2)
-    return {0, fmt::format("status {} {}", response->status, excerpt)};
+  if (const unsigned status = response->status; status / 100 != 2)
+    return {0, fmt::format("status {} {}", status, excerpt),
+            status == 429 || (status >= 502 && status <= 504)};
   const nlohmann::json body = nlohmann::json::parse(response->body, nullptr, false);
   const auto has = [&body](const char* name) {
     return body.contains(name) && !body.at(name).is_null();
@@ -88,6 +96,17 @@ HandlerOutcome handler_outcome(const Result<net::HttpClientResponse>& response,
   if (has("batchItemFailures")) return partial_outcome(body.at("batchItemFailures"), records);
   if (body.is_discarded() && excerpt.starts_with('{')) return {0, "invalid JSON " + excerpt};
   return {records.size()};
+}
+
+std::vector<std::string> dead_letter_parts(std::string_view event, const std::string& error) {
+  constexpr std::size_t part_size = 1'000'000;  // leaves room for the error in 1 MiB
+  std::vector<std::string> parts;
+  for (std::size_t at = 0; at < event.size(); at += part_size)
+    parts.emplace_back(event.substr(at, part_size));
+  const std::string quoted =
+      nlohmann::json(error).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  parts.at(0).insert(1, R"("error":)" + quoted + ',');
+  return parts;
 }
 
 }  // namespace ouro::cli

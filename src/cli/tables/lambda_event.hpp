@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace ouro::cli {
 
@@ -25,11 +26,17 @@ Result<net::HttpClientRequest> handler_request(std::string_view url);
 std::string lambda_event(StreamRecords records, const std::string& stream_arn);
 
 struct HandlerOutcome {
-  std::size_t handled = 0;  ///< The leading records that need no retry.
-  std::string problem{};    ///< Empty if those are all.
+  std::size_t handled = 0;   ///< The leading records that need no retry.
+  std::string problem{};     ///< Empty if those are all.
+  bool unavailable = false;  ///< The failure says nothing about the records.
 };
 
+/// `reused`: the connection was open before, so it may have been dead before the request.
 HandlerOutcome handler_outcome(const Result<net::HttpClientResponse>& response,
-                               StreamRecords records);
+                               StreamRecords records, bool reused = false);
+
+/// `event` with the member "error", in parts that each fit a value of a strong bucket. Only the
+/// first part depends on `error`, so the parts of two attempts fit together.
+std::vector<std::string> dead_letter_parts(std::string_view event, const std::string& error);
 
 }  // namespace ouro::cli

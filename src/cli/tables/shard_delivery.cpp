@@ -17,6 +17,13 @@ constexpr std::chrono::seconds retry_pause_max{10};
 
 }  // namespace
 
+TableClient::Response open_shard(const TableClient& tables, const ShardDelivery::Position& at) {
+  nlohmann::json request{{"StreamArn", at.stream}, {"ShardId", at.shard}};
+  request["ShardIteratorType"] = at.next.empty() ? "TRIM_HORIZON" : "AT_SEQUENCE_NUMBER";
+  if (!at.next.empty()) request["SequenceNumber"] = at.next;
+  return tables.read_stream("GetShardIterator", request);
+}
+
 ShardDelivery::ShardDelivery(const DeliveryRoute& route, const sdk::Lock& lock, Position start)
     : route_(route),
       lock_(lock),
@@ -75,10 +82,7 @@ sdk::Outcome<bool> ShardDelivery::deliver_pages() try {
 
 TableClient::Response ShardDelivery::read_page() {
   if (iterator_.empty()) {
-    nlohmann::json request{{"StreamArn", position_.stream}, {"ShardId", position_.shard}};
-    request["ShardIteratorType"] = position_.next.empty() ? "TRIM_HORIZON" : "AT_SEQUENCE_NUMBER";
-    if (!position_.next.empty()) request["SequenceNumber"] = position_.next;
-    const TableClient::Response response = route_.tables.read_stream("GetShardIterator", request);
+    const TableClient::Response response = open_shard(route_.tables, position_);
     if (!response) return response.error();
     iterator_ = response->at("ShardIterator").get<std::string>();
   }
@@ -87,26 +91,76 @@ TableClient::Response ShardDelivery::read_page() {
 }
 
 bool ShardDelivery::deliver(StreamRecords records) {
+  set_watermark(records);
   if (records.empty()) return true;
   advance(sequence_number_of(records.front()), false);
-  net::HttpClientRequest request = route_.handler;
-  request.cancelled = [this] { return !lock_.held(); };
-  for (unsigned failures = 0; may_continue(); ++failures) {
-    std::optional<sdk::Limiter::Permit> permit =
+  for (unsigned failures = 0, rejections = 0;; pause(failures++, retry_pause_max)) {
+    const std::optional<HandlerOutcome> outcome = invoke(records);
+    if (!outcome) return false;
+    std::size_t passed = outcome->handled;
+    if (passed == records.size()) return true;
+    say(fmt::format("warning: the handler failed at record {} of {}: {}",
+                    sequence_number_of(records[passed]), position_.shard, outcome->problem));
+    if (outcome->unavailable) continue;
+    if (records.size() == 1) {
+      const bool gives_up = route_.retries && ++rejections > *route_.retries;
+      if (gives_up && store_dead_letter(records, outcome->problem)) return true;
+      continue;
+    }
+    if (passed == 0) {
+      passed = records.size() / 2;
+      if (!deliver(records.first(passed))) return false;
+    }
+    records = records.subspan(passed);
+    advance(sequence_number_of(records.front()), true);
+    set_watermark(records);
+    failures = 0;
+  }
+}
+
+std::optional<HandlerOutcome> ShardDelivery::invoke(StreamRecords records) {
+  while (may_continue()) {
+    const std::optional<sdk::Limiter::Permit> permit =
         route_.requests->acquire(std::chrono::steady_clock::now() + std::chrono::hours(1));
     if (!permit || !may_continue()) continue;
+    net::HttpClientRequest request = route_.handler;
+    request.cancelled = [this] { return !lock_.held(); };
     request.body = lambda_event(records, position_.stream);
-    const HandlerOutcome outcome = handler_outcome(connection_.send(request), records);
-    permit.reset();
-    if (outcome.handled == records.size()) return true;
-    records = records.subspan(outcome.handled);
-    advance(sequence_number_of(records.front()), outcome.handled > 0);
-    say(fmt::format("warning: the handler failed at record {} of {}, retrying: {}", position_.next,
-                    position_.shard, outcome.problem));
-    if (outcome.handled > 0) failures = 0;
-    pause(failures, retry_pause_max);
+    const bool reused = connection_.is_connected();
+    return handler_outcome(connection_.send(request), records, reused);
   }
-  return false;
+  return std::nullopt;
+}
+
+bool ShardDelivery::store_dead_letter(StreamRecords record, const std::string& error) {
+  const std::string key = route_.dead_letter_prefix + sequence_number_of(record.front());
+  const std::vector<std::string> parts =
+      dead_letter_parts(lambda_event(record, position_.stream), error);
+  // The TTL of zero overrides one that the bucket may have.
+  const sdk::WriteOptions options{.content_type = parts.size() == 1 ? "application/json" : "",
+                                  .ttl = std::chrono::seconds(0)};
+  // The first part goes last, so a letter that has it is complete.
+  for (std::size_t part = parts.size(); part-- > 0;) {
+    const sdk::Outcome<sdk::Written> written = lock_.fenced().put(
+        part == 0 ? key : fmt::format("{}.{:02}", key, part), parts[part], options);
+    if (written) continue;
+    say(fmt::format("warning: cannot store the dead letter {}, so its shard waits: {}", key,
+                    written.error().message));
+    return false;
+  }
+  say("warning: stored the dead letter " + key);
+  return true;
+}
+
+void ShardDelivery::set_watermark(StreamRecords pending) {
+  auto time = std::chrono::system_clock::now();
+  if (!pending.empty()) {
+    const nlohmann::json& created =
+        pending.front().at("dynamodb").at("ApproximateCreationDateTime");
+    time = std::min(time, std::chrono::system_clock::from_time_t(created.get<std::time_t>()));
+  }
+  const std::lock_guard guard(mutex_);
+  state_.watermark = time;
 }
 
 void ShardDelivery::advance(std::string next, bool delivered) {

@@ -21,6 +21,9 @@ namespace ouro::cli {
 /// the checkpoint of a shard without records advance, which would otherwise expire.
 constexpr const char* iterator_position_member = "OuroSequenceNumber";
 
+/// The time before which no record awaits delivery. Absent: not known yet.
+using Watermark = std::optional<std::chrono::system_clock::time_point>;
+
 /// What the shards of a trigger share.
 struct DeliveryRoute {
   TableClient tables;
@@ -28,10 +31,13 @@ struct DeliveryRoute {
   unsigned batch_size = 0;
   /// Each request to the handler holds a permit.
   std::unique_ptr<sdk::Limiter> requests;
+  /// Of a single rejected record, before it becomes a dead letter. Absent: no limit.
+  std::optional<unsigned> retries;
+  std::string dead_letter_prefix;
 };
 
 /// Runs on a thread of its own until the shard ends, the lock is lost, reading fails for good, or
-/// stop() is called. It retries a failed batch without limit. Thread-safe.
+/// stop() is called. Thread-safe.
 class ShardDelivery {
  public:
   struct Position {
@@ -45,6 +51,7 @@ class ShardDelivery {
     bool finished = false;   ///< The shard is closed, and all its records are delivered.
     bool running = true;
     std::optional<sdk::Failure> failure{};
+    Watermark watermark{};
   };
 
   /// `route` and `lock` must outlive it.
@@ -64,7 +71,13 @@ class ShardDelivery {
   TableClient::Response read_page();
   /// False if it had to stop first.
   bool deliver(StreamRecords records);
+  /// One request to the handler. Nothing if it had to stop first.
+  std::optional<HandlerOutcome> invoke(StreamRecords records);
+  /// `record` has one element. Logs the result.
+  bool store_dead_letter(StreamRecords record, const std::string& error);
   void advance(std::string next, bool delivered);
+  /// `pending` is what remains of the current page.
+  void set_watermark(StreamRecords pending);
   bool may_continue() const { return !stopped_ && lock_.held(); }
   /// Sleeps twice as long for each of `repeats`, up to `most`.
   void pause(unsigned repeats, std::chrono::milliseconds most) const;
@@ -79,5 +92,8 @@ class ShardDelivery {
   State state_;
   std::thread thread_;  // last: it uses all of the above
 };
+
+/// GetShardIterator.
+TableClient::Response open_shard(const TableClient& tables, const ShardDelivery::Position& at);
 
 }  // namespace ouro::cli

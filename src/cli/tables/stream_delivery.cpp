@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <future>
 #include <map>
 #include <utility>
 #include <vector>
@@ -18,6 +19,8 @@ constexpr std::chrono::milliseconds supervision_interval{100};
 constexpr std::chrono::milliseconds busy_save_interval{500};
 constexpr std::chrono::seconds idle_save_interval{60};
 constexpr std::chrono::seconds shard_listing_interval{5};
+constexpr std::chrono::seconds lag_report_interval{60};
+constexpr std::chrono::seconds first_lag_delay{2};
 
 struct StreamListing {
   std::string status{};
@@ -43,26 +46,63 @@ sdk::Outcome<StreamListing> list_stream(const TableClient& tables, const std::st
   }
 }
 
-sdk::Outcome<TriggerCheckpoint> first_checkpoint(const Trigger& trigger) {
-  const sdk::Outcome<std::string> stream = latest_stream_of(trigger);
-  if (!stream) return stream.error();
-  const sdk::Outcome<StreamListing> listing = list_stream(trigger.route.tables, *stream);
+sdk::Outcome<TriggerCheckpoint> first_checkpoint(const TableClient& tables,
+                                                 const std::string& stream, bool from_oldest) {
+  const sdk::Outcome<StreamListing> listing = list_stream(tables, stream);
   if (!listing) return listing.error();
-  if (listing->status == "ENABLING")
+  if (listing->shards.empty())
     return sdk::Failure{.code = "stream_enabling", .message = "the stream is still being enabled"};
-  TriggerCheckpoint checkpoint{*stream};
+  TriggerCheckpoint checkpoint{stream};
   for (const ListedShard& listed : listing->shards) {
     TriggerCheckpoint::Shard& shard = checkpoint.shards[listed.id];
     shard.parent = listed.parent;
-    shard.finished = listed.closed && !trigger.from_oldest;
-    if (listed.closed || trigger.from_oldest) continue;
-    const TableClient::Response latest = trigger.route.tables.read_stream(
+    shard.finished = listed.closed && !from_oldest;
+    if (listed.closed || from_oldest) continue;
+    const TableClient::Response latest = tables.read_stream(
         "GetShardIterator",
-        {{"StreamArn", *stream}, {"ShardId", listed.id}, {"ShardIteratorType", "LATEST"}});
+        {{"StreamArn", stream}, {"ShardId", listed.id}, {"ShardIteratorType", "LATEST"}});
     if (!latest) return latest.error();
     shard.next = latest->at(iterator_position_member).get<std::string>();
   }
   return checkpoint;
+}
+
+sdk::Outcome<void> store_checkpoint(const Trigger& trigger, const sdk::Lock& lock,
+                                    const TriggerCheckpoint& checkpoint) {
+  // The TTL of zero overrides one that the bucket may have.
+  const sdk::Outcome<sdk::Written> written =
+      lock.fenced().put(trigger.key, checkpoint.encode(),
+                        {.content_type = "application/json", .ttl = std::chrono::seconds(0)});
+  if (!written) return written.error();
+  return {};
+}
+
+/// The beginning of the table's next stream, or of its oldest one if `after` is empty.
+sdk::Outcome<TriggerCheckpoint> next_stream(const Trigger& trigger, const std::string& after) {
+  nlohmann::json request{{"TableName", trigger.table}};
+  if (!after.empty()) request["ExclusiveStartStreamArn"] = after;
+  const TableClient::Response page = trigger.route.tables.read_stream("ListStreams", request);
+  if (!page) return page.error();
+  if (page->at("Streams").empty())
+    return table_failure("ResourceNotFoundException",
+                         "the table has no later stream; enable one with UpdateTable");
+  return first_checkpoint(trigger.route.tables,
+                          page->at("Streams").at(0).at("StreamArn").get<std::string>(), true);
+}
+
+sdk::Outcome<TriggerCheckpoint> without_gaps(const Trigger& trigger, const TriggerCheckpoint& old) {
+  const TableClient& tables = trigger.route.tables;
+  sdk::Outcome<TriggerCheckpoint> resumed = first_checkpoint(tables, old.stream, true);
+  if (!resumed) return is_position_lost(resumed.error()) ? next_stream(trigger, "") : resumed;
+  for (const auto& [id, shard] : old.shards) {
+    if (!shard.finished) {
+      const TableClient::Response probe = open_shard(tables, {old.stream, id, shard.next});
+      if (!probe && is_position_lost(probe.error())) continue;
+      if (!probe) return probe.error();
+    }
+    resumed->shards[id] = shard;
+  }
+  return resumed->readable_shards().empty() ? next_stream(trigger, old.stream) : resumed;
 }
 
 class StreamDelivery {
@@ -78,12 +118,14 @@ class StreamDelivery {
         if (deliveries_.empty()) break;
         for (auto& [id, delivery] : deliveries_) delivery.stop();
       } else {
+        if (Clock::now() >= next_report_) report_lag();
         start_readable_shards();
         if (Clock::now() >= next_listing_) note("list the shards", follow_shards());
       }
       if (Clock::now() >= next_save_ && lock_.held()) note("save the checkpoint", save());
     }
     if (lock_.held()) note("save the checkpoint", save());
+    ended_ = true;
     if (failure_) return *failure_;
     return {};
   }
@@ -100,7 +142,10 @@ class StreamDelivery {
       if (!stored) return table_failure("bad_checkpoint", stored.error().message);
       checkpoint_ = *stored;
     } else {
-      const sdk::Outcome<TriggerCheckpoint> first = first_checkpoint(trigger_);
+      const sdk::Outcome<std::string> stream = latest_stream_of(trigger_);
+      if (!stream) return stream.error();
+      const sdk::Outcome<TriggerCheckpoint> first =
+          first_checkpoint(trigger_.route.tables, *stream, trigger_.from_oldest);
       if (!first) return first.error();
       checkpoint_ = *first;
     }
@@ -108,13 +153,29 @@ class StreamDelivery {
   }
 
   sdk::Outcome<void> save() {
-    // The TTL of zero overrides one that the bucket may have.
-    const sdk::Outcome<sdk::Written> written =
-        lock_.fenced().put(trigger_.key, checkpoint_.encode(),
-                           {.content_type = "application/json", .ttl = std::chrono::seconds(0)});
-    next_save_ = Clock::now() + (written ? idle_save_interval : busy_save_interval);
-    if (!written) return written.error();
-    return {};
+    sdk::Outcome<void> stored = store_checkpoint(trigger_, lock_, checkpoint_);
+    next_save_ = Clock::now() + (stored ? idle_save_interval : busy_save_interval);
+    return stored;
+  }
+
+  /// The first report is sent even without a lag, so that a trigger that never reads is noticed.
+  void report_lag() {
+    if (report_.valid() && report_.wait_for(Clock::duration()) != std::future_status::ready) return;
+    Watermark oldest = listed_at_;  // a shard that was not listed has only later records
+    for (const std::string& id : checkpoint_.readable_shards())
+      oldest = std::min(oldest, watermarks_[id]);  // unknown if either is
+    if (!oldest && report_.valid()) return;
+    nlohmann::json report = nlohmann::json::object();
+    if (oldest)
+      report["lag_seconds"] = std::max<std::int64_t>(
+          0, (std::chrono::system_clock::now() - *oldest) / std::chrono::seconds(1));
+    next_report_ = Clock::now() + (oldest ? lag_report_interval : first_lag_delay);
+    report_ = std::async(std::launch::async, [this, report] {
+      const sdk::Outcome<void> sent = trigger_.route.tables.report_trigger(
+          lock_.fenced().name() + '/' + trigger_.key, report, [this] { return ended_.load(); });
+      if (!std::exchange(reports_fail_, !sent) && !sent && !ended_)
+        say("warning: cannot report the lag, but delivery continues: " + sent.error().message);
+    });
   }
 
   void collect_progress() {
@@ -125,6 +186,7 @@ class StreamDelivery {
         next_save_ = std::min(next_save_, Clock::now() + busy_save_interval);
       shard.next = state.next;
       shard.finished = state.finished;
+      watermarks_[at->first] = state.watermark;
       if (state.finished) next_listing_ = Clock::now();
       if (!failure_) failure_ = state.failure;
       at = state.running ? std::next(at) : deliveries_.erase(at);
@@ -145,6 +207,7 @@ class StreamDelivery {
     if (!listing) return listing.error();
     if (const Status added = checkpoint_.add_shards(listing->shards); !added)
       return table_failure("TrimmedDataAccessException", added.error().message);
+    listed_at_ = std::chrono::system_clock::now();
     if (listing->status == "DISABLED" && checkpoint_.readable_shards().empty())
       return table_failure("stream_ended",
                            "the stream has ended, and no record is left to deliver");
@@ -167,6 +230,12 @@ class StreamDelivery {
   std::optional<sdk::Failure> failure_;
   Clock::time_point next_listing_{};
   Clock::time_point next_save_{};
+  Clock::time_point next_report_{};
+  Watermark listed_at_;
+  std::map<std::string, Watermark> watermarks_;  // by shard
+  std::atomic<bool> ended_ = false;
+  bool reports_fail_ = false;  // used only by the thread of report_
+  std::future<void> report_;   // last: its destructor waits for that thread
 };
 
 }  // namespace
@@ -185,6 +254,23 @@ sdk::Outcome<std::string> latest_stream_of(const Trigger& trigger) {
 sdk::Outcome<void> deliver_stream(const Trigger& trigger, const sdk::Lock& lock,
                                   const std::atomic<bool>& stopping) {
   return StreamDelivery(trigger, lock).run(stopping);
+}
+
+sdk::Outcome<void> resume_at_oldest(const Trigger& trigger, const sdk::Lock& lock) {
+  const sdk::Outcome<sdk::Entry> entry = lock.fenced().get(trigger.key);
+  if (!entry) return entry.error();
+  if (!entry->exists())
+    return table_failure("ResourceNotFoundException", trigger.key + " has no saved position");
+  const Result<TriggerCheckpoint> old = TriggerCheckpoint::decode(entry->values.front().data);
+  const sdk::Outcome<TriggerCheckpoint> resumed =
+      old ? without_gaps(trigger, *old) : next_stream(trigger, "");
+  if (!resumed) return resumed.error();
+  return store_checkpoint(trigger, lock, *resumed);
+}
+
+bool is_position_lost(const sdk::Failure& failure) {
+  return failure.code == "TrimmedDataAccessException" ||
+         failure.code == "ResourceNotFoundException" || failure.code == "ValidationException";
 }
 
 }  // namespace ouro::cli

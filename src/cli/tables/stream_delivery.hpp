@@ -23,4 +23,12 @@ sdk::Outcome<std::string> latest_stream_of(const Trigger& trigger);
 sdk::Outcome<void> deliver_stream(const Trigger& trigger, const sdk::Lock& lock,
                                   const std::atomic<bool>& stopping);
 
+/// Moves the checkpoint past what no longer exists, and past nothing else: a shard with a gap to
+/// its oldest record, and from a stream that is delivered or gone to the beginning of the next.
+sdk::Outcome<void> resume_at_oldest(const Trigger& trigger, const sdk::Lock& lock);
+
+/// Whether a read failed because the stream does not have its position. A forced recovery can leave
+/// that beyond the end of its shard.
+bool is_position_lost(const sdk::Failure& failure);
+
 }  // namespace ouro::cli

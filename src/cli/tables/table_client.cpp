@@ -87,6 +87,19 @@ TableClient::Response TableClient::read_stream(const std::string& operation,
   return call("DynamoDBStreams_20120810." + operation, request.dump(), false);
 }
 
+sdk::Outcome<void> TableClient::report_trigger(const std::string& checkpoint,
+                                               const nlohmann::json& report,
+                                               std::function<bool()> cancelled) const {
+  const sdk::Outcome<sdk::Response> response =
+      transport_->send({.method = "PUT",
+                        .target = "/v1/triggers/" + checkpoint,
+                        .body = report.dump(),
+                        .sends_timeout = false,
+                        .cancelled = std::move(cancelled)});
+  if (!response) return response.error();
+  return {};
+}
+
 sdk::Failure table_failure(std::string exception, std::string message) {
   return {.code = std::move(exception), .message = std::move(message), .status = 400};
 }

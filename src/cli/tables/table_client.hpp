@@ -7,6 +7,7 @@
 #include <ouro/sdk/client.hpp>
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -34,6 +35,9 @@ class TableClient {
   sdk::Outcome<void> write_batch(std::string request_items) const;
   /// An operation of DynamoDB Streams.
   Response read_stream(const std::string& operation, const nlohmann::json& request) const;
+  /// PUT /v1/triggers/`checkpoint`, which is BUCKET/KEY.
+  sdk::Outcome<void> report_trigger(const std::string& checkpoint, const nlohmann::json& report,
+                                    std::function<bool()> cancelled) const;
 
  private:
   Response call(const std::string& target, std::string body, bool writes) const;

@@ -31,23 +31,39 @@ struct TriggerArguments {
   unsigned concurrency = 64;
   unsigned ttl_seconds = 10;
   unsigned handler_timeout_seconds = 60;
+  std::optional<unsigned> retries;
+  bool resume = false;
 };
 
-int report_trigger_failure(const sdk::Failure& failure, const Trigger& trigger,
-                           const sdk::Bucket& checkpoints) {
-  const bool cannot_resume = failure.code == "TrimmedDataAccessException" ||
-                             failure.code == "ResourceNotFoundException" ||
-                             failure.code == "stream_ended" || failure.code == "bad_checkpoint";
-  if (!cannot_resume) return report_table_failure(failure);
+int report_trigger_failure(const sdk::Failure& failure, const TriggerArguments& arguments) {
+  if (!is_position_lost(failure) && failure.code != "stream_ended" &&
+      failure.code != "bad_checkpoint")
+    return report_table_failure(failure);
+  const std::vector<std::string> options{"--name=" + arguments.name, "--bucket=" + arguments.bucket,
+                                         "--checkpoint-bucket=" + arguments.checkpoint_bucket,
+                                         "--resume"};
   return report_table_failure(
       failure,
-      "the handler may lack changes; to start over with the table's latest stream, run: " +
-          shell_command(with_operands({"ouro", "del"}, {checkpoints.name(), trigger.key})));
+      "the handler may lack changes; to have the next start continue at the oldest undelivered "
+      "record that still exists, run: " +
+          shell_command(with_operands({"ouro", "trigger"}, {arguments.table}, options)));
+}
+
+int resume_trigger(const Trigger& trigger, const sdk::Bucket& checkpoints,
+                   std::chrono::seconds ttl) {
+  const sdk::Outcome<sdk::Lock> lock =
+      sdk::Lock::acquire(checkpoints, trigger.key, {.ttl = ttl, .wait = ttl});
+  if (!lock) return report_table_failure(lock.error());
+  const sdk::Outcome<void> resumed = resume_at_oldest(trigger, *lock);
+  if (!resumed) return report_table_failure(resumed.error());
+  say("the position is saved; start the trigger again");
+  return done;
 }
 
 /// Alternates between standing by and delivering.
 int compete_and_deliver(const Trigger& trigger, const sdk::Bucket& checkpoints,
-                        std::chrono::seconds ttl, const std::atomic<bool>& stopping) {
+                        const TriggerArguments& arguments, const std::atomic<bool>& stopping) {
+  const std::chrono::seconds ttl(arguments.ttl_seconds);
   for (bool standing_by = false; !stopping;) {
     sdk::Outcome<sdk::Lock> lock =
         sdk::Lock::acquire(checkpoints, trigger.key, {.ttl = ttl, .wait = standby_wait});
@@ -65,7 +81,7 @@ int compete_and_deliver(const Trigger& trigger, const sdk::Bucket& checkpoints,
     } else if (!outcome) {
       const sdk::Failure failure = outcome.error();
       if (!is_transient(failure) && failure.code != "lease_not_found")
-        return report_trigger_failure(failure, trigger, checkpoints);
+        return report_trigger_failure(failure, arguments);
       say("warning: cannot start, retrying: " + failure.message);
       pause_for(standby_wait);
     }
@@ -75,12 +91,13 @@ int compete_and_deliver(const Trigger& trigger, const sdk::Bucket& checkpoints,
 
 /// The first signal lets the batches in flight complete. A second one ends the process at once.
 int run_until_signal(const Trigger& trigger, const sdk::Bucket& checkpoints,
-                     std::chrono::seconds ttl) {
+                     const TriggerArguments& arguments) {
   using Clock = std::chrono::steady_clock;
   SignalQueue signals;  // before any thread starts, which inherits the blocked signals
   std::atomic<bool> stopping = false;
-  std::future<int> exit_code = std::async(
-      std::launch::async, [&] { return compete_and_deliver(trigger, checkpoints, ttl, stopping); });
+  std::future<int> exit_code = std::async(std::launch::async, [&] {
+    return compete_and_deliver(trigger, checkpoints, arguments, stopping);
+  });
   Clock::time_point deadline = Clock::time_point::max();
   while (exit_code.wait_for(Clock::duration()) != std::future_status::ready) {
     if (signals.wait(std::chrono::milliseconds(50)) == Signal::stop)
@@ -104,7 +121,8 @@ sdk::Outcome<void> check_trigger_source(const Trigger& trigger, const sdk::Bucke
 }
 
 int run_trigger(const TriggerArguments& arguments) {
-  Result<net::HttpClientRequest> handler = handler_request(arguments.url);
+  Result<net::HttpClientRequest> handler =
+      arguments.resume ? net::HttpClientRequest() : handler_request(arguments.url);
   if (!handler) return tell_failure(handler.error(), false);
   if (!handler->tls && !arguments.handler_ca_file.empty()) {
     say_error("--handler-ca-file needs an https URL", "");
@@ -118,12 +136,18 @@ int run_trigger(const TriggerArguments& arguments) {
   const std::chrono::milliseconds timeout(arguments.reach.timeout_ms);
   const sdk::Outcome<sdk::Client> client = sdk::Client::open(library_options(*connection, timeout));
   if (!client) return report_table_failure(client.error());
+  const std::string key =
+      fmt::format("{}/{}/{}", arguments.bucket, arguments.table, arguments.name);
   const Trigger trigger{
       .route = {TableClient(*connection, arguments.bucket, timeout), *handler, arguments.batch_size,
-                std::make_unique<sdk::Limiter>(arguments.concurrency)},
+                std::make_unique<sdk::Limiter>(arguments.concurrency), arguments.retries,
+                key + "/dead/"},
       .table = arguments.table,
-      .key = fmt::format("{}/{}/{}", arguments.bucket, arguments.table, arguments.name),
+      .key = key,
       .from_oldest = arguments.from == "oldest"};
+  if (arguments.resume)
+    return resume_trigger(trigger, client->bucket(arguments.checkpoint_bucket),
+                          std::chrono::seconds(arguments.ttl_seconds));
   const sdk::Outcome<void> source =
       check_trigger_source(trigger, client->bucket(arguments.checkpoint_bucket));
   if (!source) return report_table_failure(source.error());
@@ -131,7 +155,7 @@ int run_trigger(const TriggerArguments& arguments) {
       client->create_bucket(arguments.checkpoint_bucket, {{"conflict", std::string("strong")}});
   if (!checkpoints)
     return report_table_failure(checkpoints.error(), "--checkpoint-bucket must be a strong bucket");
-  return run_until_signal(trigger, *checkpoints, std::chrono::seconds(arguments.ttl_seconds));
+  return run_until_signal(trigger, *checkpoints, arguments);
 }
 
 std::string check_trigger_name(const std::string& name) {
@@ -155,8 +179,16 @@ void add_trigger(CLI::App& app, Chosen& chosen) {
       ->check(check_trigger_name)
       ->required();
   command.add_option("--url", arguments->url, "Handler that receives AWS Lambda's event")
-      ->type_name("URL")
-      ->required();
+      ->type_name("URL");
+  command
+      .add_flag("--resume", arguments->resume,
+                "Instead of --url: move the position past a gap or to the next stream, and exit")
+      ->excludes("--url");
+  command
+      .add_option(
+          "--retries", arguments->retries,
+          "Store a rejected record as a dead letter after this many retries; default: never")
+      ->check(CLI::Range(0, 10'000));
   const auto add = [&command](const char* name, auto& value, const char* help) {
     return command.add_option(name, value, help)->capture_default_str();
   };

@@ -118,6 +118,7 @@ nav:
           - reference/access-control.md
           - reference/backup.md
           - reference/continuous-backup.md
+          - reference/restore-sources.md
       - General:
           - glossary.md
           - benchmarks.md

@@ -10,11 +10,13 @@ namespace ouro {
 /// before release 0.6.0 do not send it.
 constexpr std::string_view backup_format_header = "Ouro-Backup-Format";
 
-constexpr std::uint8_t backup_format_max = 6;
+constexpr std::uint8_t backup_format_max = 7;
 /// The first manifest version that lists the tables of a bucket.
 constexpr std::uint8_t backup_format_with_tables = 5;
 /// The first that has a position in the log of a follower.
 constexpr std::uint8_t backup_format_with_log = 6;
+/// The first that records who took the backup, and the lineage of its buckets.
+constexpr std::uint8_t backup_format_with_origin = 7;
 
 /// The key of the schema record, which carries a bucket's table definitions for a command whose
 /// manifest may not. It sorts before all stored keys.

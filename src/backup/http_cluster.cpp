@@ -165,6 +165,7 @@ class HttpCluster final : public Cluster {
       const nlohmann::json& properties = json.at("properties");
       BucketInfo info{json.at("name"), json.at("configured"), properties.at("conflict") == "strong",
                       json.at("generation"), properties.dump()};
+      info.converted_from = json.value("converted_from", std::uint64_t{0});
       if (json.contains("indexes")) info.indexes = json.at("indexes").dump();
       if (json.contains("tables")) {
         Result<std::vector<SavedTable>> tables = parse_table_list(json.at("tables").dump());

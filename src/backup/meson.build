@@ -16,6 +16,8 @@ backup = declare_dependency(
     'format/log_object.cpp', 'log/intervals.cpp', 'log/log_catalog.cpp', 'log/follower.cpp', 'log/follow.cpp',
     'log/definition_replay.cpp', 'log/point_in_time.cpp', 'operations/restore_missing.cpp', 'log/key_rotation.cpp',
     'emptied_destination.cpp',
+    'timeline/timeline.cpp', 'timeline/timeline_store.cpp', 'timeline/source_choice.cpp', 'timeline/default_review.cpp',
+    'timeline/retention.cpp', 'operations/previous_backup.cpp',
     override_options: tier_options['cold'] + no_unity.get('backup', ['unity_size=@0@'.format(get_option('unity_size') * 3 / 2)]),
     dependencies: [precompiled['cold'], client, json, fmt, libcrypto, zstd, expat]),
   dependencies: client)

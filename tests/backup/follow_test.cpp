@@ -102,10 +102,8 @@ TEST_CASE("a missing, damaged or exchanged log object fails verification and lat
     LogObject other = *open_log_object(*check_object(bytes, ObjectKind::log), nullptr);
     other.buckets["b"].changes.clear();
     bytes = fault == 1 ? "garbage" : seal_log_object(other, nullptr, world.environment);
-    if (fault == 0) {
-      world.store.objects.erase(name);
-      CHECK(world.ranges().at(0).to == before);
-    }
+    if (fault == 0) world.store.objects.erase(name);
+    CHECK(world.ranges().at(0).to == (fault == 2 ? after - 2 * second : before));
     CHECK(world.log_problems() == 1);
     CHECK(world.restore(FollowWorld::to(after)).error().code == ErrorCode::corruption);
     if (fault < 2)

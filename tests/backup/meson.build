@@ -10,6 +10,7 @@ suites += {'backup': [
     'lock_test.cpp',
     'mishap_test.cpp',
     'operations_test.cpp',
+    'operator_days_test.cpp',
     'passes_test.cpp',
     'regions_test.cpp',
     'tables_test.cpp',
@@ -17,6 +18,7 @@ suites += {'backup': [
     'retention_test.cpp',
     's3_test.cpp',
     'safe_restore_test.cpp',
+    'timeline_test.cpp',
     'typed_buckets_test.cpp',
     'write_once_test.cpp',
   ), [backup]]}

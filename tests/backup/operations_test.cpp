@@ -1,4 +1,5 @@
 #include "backup/operations/restore_plan.hpp"
+#include "backup/timeline/source_choice.hpp"
 #include "runtime/record_parts.hpp"
 #include "tests/backup/fakes.hpp"
 #include "tests/support/catch.hpp"

@@ -1,4 +1,6 @@
 // Which backups a restore chooses and a prune keeps.
+#include "backup/timeline/retention.hpp"
+#include "backup/timeline/source_choice.hpp"
 #include "tests/backup/fakes.hpp"
 #include "tests/support/catch.hpp"
 

@@ -43,6 +43,7 @@ void try_manifest(std::string_view input) {
   try_manifest_version(open, content, 1);
   try_manifest_version(open, content, 2);
   try_manifest_version(open, content, 3);
+  try_manifest_version(open, content, 7);
 }
 
 /// The input is an object without its checksum.

@@ -24,7 +24,7 @@ struct ObjectParts {
   ObjectKind kind = ObjectKind::chunk;
   std::string_view open{};     ///< Readable without the key, and authenticated with it.
   std::string_view content{};  ///< Compressed and, with a key, encrypted.
-  std::uint8_t version = 1;    ///< 2 to 6 exist for manifests only.
+  std::uint8_t version = 1;    ///< 2 to 7 exist for manifests only.
 };
 
 /// `key` may be null. `random` gives the salt that makes the encryption key unique to the object.

@@ -43,6 +43,7 @@ std::vector<std::string> read_names(Reader& reader) {
 
 /// The lowest that can hold the manifest, so that older releases read it if they can restore it.
 std::uint8_t version_for(const Manifest& manifest) {
+  if (manifest.summary.origin != BackupOrigin::unrecorded) return backup_format_with_origin;
   if (manifest.summary.log_sequence != 0) return backup_format_with_log;
   const auto has_tables = [](const BucketBackup& bucket) { return !bucket.info.tables.empty(); };
   if (manifest.lists_tables || std::ranges::any_of(manifest.buckets, has_tables))
@@ -65,6 +66,7 @@ void put_summary(std::string& out, const Summary& summary, std::uint8_t version)
   if (version >= 3) put_varint(out, summary.missed_regions.size());
   for (const std::string& region : summary.missed_regions) put_sized(out, region);
   if (version >= backup_format_with_log) put_varint(out, summary.log_sequence);
+  if (version >= backup_format_with_origin) put_fixed(out, summary.origin);
 }
 
 /// Appends the ids of the bucket's objects to `ids`, and all else to `out`.
@@ -169,7 +171,12 @@ std::string seal_manifest(const Manifest& manifest, const MasterKey* key, Random
   put_sized(content, manifest.access);
   put_varint(content, manifest.buckets.size());
   const bool chained = manifest.summary.founding != 0;
-  for (const BucketBackup& bucket : manifest.buckets) put_bucket(content, open, bucket, chained);
+  for (const BucketBackup& bucket : manifest.buckets) {
+    put_bucket(content, open, bucket, chained);
+    if (version < backup_format_with_origin) continue;
+    put_fixed(content, bucket.parent.cluster);
+    put_varint(content, bucket.parent.generation);
+  }
   return seal_object({ObjectKind::manifest, open, content, version}, key, random);
 }
 
@@ -187,6 +194,8 @@ Result<ManifestIndex> read_index(const Envelope& envelope) {
   summary.missed = read_names(reader);
   if (envelope.version >= 3) summary.missed_regions = read_names(reader);
   if (envelope.version >= backup_format_with_log) summary.log_sequence = reader.varint();
+  if (envelope.version >= backup_format_with_origin) summary.origin = reader.fixed<BackupOrigin>();
+  if (summary.origin > BackupOrigin::restore) return malformed_manifest();
   index.chunks.resize(reader.rest().size() / sizeof(Sha256Digest));
   for (Sha256Digest& chunk : index.chunks)
     std::ranges::copy(reader.bytes(chunk.size()), chunk.begin());
@@ -213,6 +222,8 @@ Result<Manifest> open_manifest(const Envelope& envelope, const MasterKey* key) {
   std::span<const Sha256Digest> ids = index->chunks;
   while (manifest.buckets.size() < manifest.summary.buckets) {
     BucketBackup bucket = read_bucket(reader, ids, manifest.summary.founding != 0);
+    if (envelope.version >= backup_format_with_origin)
+      bucket.parent = {reader.fixed<std::uint64_t>(), reader.varint()};
     const bool in_order =
         manifest.buckets.empty() || manifest.buckets.back().info.name < bucket.info.name;
     if (!reader.ok() || !in_order) return malformed_manifest();

@@ -58,6 +58,14 @@ struct SavedTable {
   std::string renamed_from{};  ///< In a restore: the name in its saved keys. Not stored.
 };
 
+/// Names a life of a bucket, which ends when the bucket is dropped, truncated or replaced.
+struct LifeId {
+  std::uint64_t cluster = 0;     ///< Summary::identity().
+  std::uint64_t generation = 0;  ///< 0: unknown, or no life.
+
+  bool operator==(const LifeId&) const = default;
+};
+
 struct BucketInfo {
   std::string name{};
   bool configured = false;  ///< Otherwise `properties` were the cluster's defaults.
@@ -67,12 +75,17 @@ struct BucketInfo {
   std::string indexes{};             ///< A JSON array of definitions; empty if there are none.
   std::vector<SavedTable> tables{};  ///< In name order. They need version 5.
   bool tables_unknown = false;       ///< See load_table_definitions(). Not stored.
+  std::uint64_t converted_from = 0;  ///< The generation before a conversion, or 0. Not stored.
 };
 
 struct BucketBackup {
   BucketInfo info{};
   std::vector<Segment> segments{};  ///< In token order. In a checkpoint, some may be absent.
+  LifeId parent{};  ///< The life from which it was restored or converted. Stored in version 7.
 };
+
+/// Who wrote a manifest. All but the first need version 7.
+enum class BackupOrigin : std::uint8_t { unrecorded, create, whole_base, partial_base, restore };
 
 /// The part of a manifest that is not encrypted, so that list and prune need no key.
 struct Summary {
@@ -92,8 +105,14 @@ struct Summary {
   /// version 4 only if a bucket has indexes.
   std::vector<std::string> missed_regions{};
   /// The newest object in the cluster's log when the backup began; the backup has the changes of
-  /// all up to it. 0: there was no log. Otherwise the manifest has version 6.
+  /// all up to it. 0: there was no log. Otherwise the manifest has version 6 or 7.
   std::uint64_t log_sequence = 0;
+  BackupOrigin origin = BackupOrigin::unrecorded;
+
+  /// As ClusterInfo::identity().
+  std::uint64_t identity() const { return founding != 0 ? founding : cluster; }
+  /// Whether it has only the buckets for which a follower needed a base.
+  bool is_partial_base() const { return origin == BackupOrigin::partial_base; }
 };
 
 struct Manifest {

@@ -6,7 +6,9 @@
 #include <algorithm>
 #include <atomic>
 #include <iterator>
+#include <mutex>
 #include <set>
+#include <utility>
 
 namespace ouro::backup {
 namespace {
@@ -107,10 +109,19 @@ class FollowRun {
       if (environment_.interrupted()) break;
       if (!more) return more.error();
       pause_ = follow_retry_min;
-      wanted_ = follower.wanted_base();
+      request_base(follower);
       if (!*more) environment_.wait(std::max(Duration(), next - environment_.elapsed()));
     }
     return follower.flush();
+  }
+
+  void request_base(const Follower& follower) {
+    const std::lock_guard lock(mutex_);
+    // A bucket can lose its base without getting a new cursor.
+    const std::vector<std::string> before =
+        std::exchange(baseless_, follower.buckets_without_base());
+    if (!std::ranges::includes(before, baseless_)) more_wanted_ = true;
+    wanted_ = follower.wanted_base();
   }
 
   void take_bases() {
@@ -123,7 +134,7 @@ class FollowRun {
     Duration retry_at{}, pause = follow_retry_min;
     for (; !environment_.interrupted(); environment_.wait(follow_check_interval)) {
       const std::uint64_t wanted = wanted_;
-      if (wanted == 0) attempted = 0;
+      if (more_wanted_.exchange(false) || wanted == 0) attempted = 0;
       if (wanted == 0 || (wanted <= attempted && environment_.elapsed() < retry_at)) continue;
       attempted = wanted;
       const bool taken = take_base();
@@ -133,17 +144,23 @@ class FollowRun {
   }
 
   bool take_base() {
-    environment_.notify("taking a base backup");
     CreateOptions options = options_.base;
+    {
+      const std::lock_guard lock(mutex_);
+      options.base_of = baseless_;
+    }
+    if (options.base_of.empty()) return true;
+    environment_.notify("taking a base backup");
     options.destination = options_.destination;
     if (followed_before_) options.followed_before = options_.destination;
     const Result<CreateReport> base = create_backup(cluster_, bases_, options);
     if (base) environment_.notify("took base backup " + base->summary.id);
-    if (base && options_.on_base) options_.on_base(base->summary);
+    if (base && !base->summary.is_partial_base() && options_.on_base)
+      options_.on_base(base->summary);
     if (!base && !environment_.interrupted())
       environment_.notify("warning: the base backup failed, and will be repeated: " +
                           base.error().message);
-    return base.has_value();
+    return base && !base->lacks_buckets;
   }
 
   void renew_base_lock() {
@@ -183,6 +200,9 @@ class FollowRun {
   std::atomic<bool> started_ = false;
   std::atomic<bool> followed_before_ = false;  // the destination has had restorable times
   std::atomic<std::uint64_t> wanted_ = 0;      // see Follower::wanted_base()
+  std::atomic<bool> more_wanted_ = false;      // `baseless_` has grown since the last attempt
+  std::mutex mutex_;                           // guards the next
+  std::vector<std::string> baseless_;          // see Follower::buckets_without_base()
 };
 
 }  // namespace

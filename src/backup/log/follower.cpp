@@ -142,7 +142,7 @@ Status Follower::check_chain() {
                         " to the next base backup are lost");
     for (auto& [name, log] : next_.buckets)
       for (LogInterval& interval : log.intervals)
-        if (interval.first <= unchecked_) interval.open = false;
+        if (interval.first <= unchecked_) cut_interval(interval, name, *object);
   }
   return {};
 }
@@ -176,13 +176,20 @@ WallTime Follower::unrestorable_since(const BucketLog& log) const {
   return time;
 }
 
-std::uint64_t Follower::wanted_base() const {
-  std::uint64_t position = 0;
+std::vector<std::string> Follower::buckets_without_base() const {
+  std::vector<std::string> names;
   for (const auto& [name, progress] : progress_) {
     const BucketLog& log = next_.buckets.at(name);
     if (!log.cursor.empty() && progress.bases.empty() && growing_intervals(log).empty())
-      position = std::max(position, log.started);
+      names.push_back(name);
   }
+  return names;
+}
+
+std::uint64_t Follower::wanted_base() const {
+  std::uint64_t position = 0;
+  for (const std::string& name : buckets_without_base())
+    position = std::max(position, next_.buckets.at(name).started);
   return position;
 }
 

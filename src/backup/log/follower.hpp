@@ -23,7 +23,7 @@ struct FollowOptions {
   std::size_t object_bytes = std::size_t{4} << 20;
   std::string destination{};                      ///< As the cluster shows it.
   CreateOptions base{};                           ///< Its workers also read the changes.
-  std::function<void(const Summary&)> on_base{};  ///< Called after each base backup, if set.
+  std::function<void(const Summary&)> on_base{};  ///< Called after each whole base, if set.
 };
 
 /// All its lasting state is in the newest log object, so after an error it is replaced by a new
@@ -45,6 +45,8 @@ class Follower {
   Result<bool> poll();
   /// Writes what was read since the last object. Error stale_epoch if another run has written it.
   Status flush();
+  /// The followed buckets that need a new backup, in order.
+  std::vector<std::string> buckets_without_base() const;
   /// The log position that a new backup must have to serve all buckets; 0 if none needs one.
   std::uint64_t wanted_base() const;
   /// As of the last open() or poll().

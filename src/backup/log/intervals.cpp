@@ -1,10 +1,5 @@
 #include "backup/log/intervals.hpp"
 
-#include "runtime/time_text.hpp"
-
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -26,35 +21,6 @@ void split_at_pause(BucketLog& log) {
     resumed = {interval.base, interval.first};
   }
   if (!resumed.base.empty()) add_interval(log, std::move(resumed));
-}
-
-bool was_followed_at(const BucketLog& log, WallTime time) {
-  const auto reaches = [time](const LogInterval& interval) { return interval.to >= time; };
-  return log.since <= time && (log.followed || std::ranges::any_of(log.intervals, reaches));
-}
-
-Error not_restorable(const std::string& name, const BucketLog& log, WallTime time) {
-  std::vector<std::string> nearest;
-  for (const TimeRange& range : restorable_ranges(log.intervals)) {
-    if (range.from > time) {
-      nearest.push_back(rfc3339(range.from));
-      break;
-    }
-    nearest = {rfc3339(range.to)};
-  }
-  if (nearest.empty())
-    return {ErrorCode::not_found,
-            "the log has no restorable time of bucket " + name +
-                "; nothing was changed. Select other buckets with --bucket, or omit --at"};
-  const bool is_pending = std::ranges::any_of(log.intervals, [time](const LogInterval& each) {
-    return each.open && each.to != 0 && each.to < time;
-  });
-  return {
-      ErrorCode::not_found,
-      fmt::format(
-          "bucket {} cannot be restored to {}; nothing was changed. The nearest {} {}{}", name,
-          rfc3339(time), nearest.size() == 1 ? "time is" : "times are", fmt::join(nearest, " and "),
-          is_pending ? ". If the follower is running, repeat this after its next write" : "")};
 }
 
 }  // namespace
@@ -99,6 +65,16 @@ void end_intervals(BucketLog& log) {
   for (LogInterval& interval : log.intervals) interval.open = false;
 }
 
+void cut_interval(LogInterval& interval, const std::string& bucket, const LogObject& last) {
+  interval.open = false;
+  if (interval.last <= last.sequence) return;
+  interval.last = last.sequence;
+  interval.to = 0;
+  if (!last.buckets.contains(bucket)) return;
+  for (const LogInterval& then : last.buckets.at(bucket).intervals)
+    if (then.base == interval.base && then.from == interval.from) interval.to = then.to;
+}
+
 void keep_intervals_of(LogObject& head, const std::vector<std::string>& backups) {
   const std::set<std::string> kept(backups.begin(), backups.end());
   for (auto& [name, log] : head.buckets)
@@ -116,28 +92,6 @@ std::vector<TimeRange> restorable_ranges(const std::vector<LogInterval>& interva
     merged.back().to = std::max(merged.back().to, range.to);
   }
   return merged;
-}
-
-Result<std::vector<BucketReplay>> plan_replay(const LogObject& head,
-                                              const std::vector<std::string>& names,
-                                              WallTime time) {
-  std::set<std::string> selected(names.begin(), names.end());
-  for (const auto& [name, log] : head.buckets)
-    if (names.empty() && was_followed_at(log, time)) selected.insert(name);
-  if (selected.empty())
-    for (const auto& [name, log] : head.buckets) selected.insert(name);
-  const auto covers = [time](const LogInterval& each) {
-    return each.to != 0 && (time == latest_time || (each.from <= time && time <= each.to));
-  };
-  std::vector<BucketReplay> replays;
-  for (const std::string& name : selected) {
-    if (!head.buckets.contains(name)) return not_restorable(name, {}, time);
-    const BucketLog& log = head.buckets.at(name);
-    const auto newest = std::find_if(log.intervals.rbegin(), log.intervals.rend(), covers);
-    if (newest == log.intervals.rend()) return not_restorable(name, log, time);
-    replays.push_back({name, std::min(time, newest->to), *newest});
-  }
-  return replays;
 }
 
 }  // namespace ouro::backup

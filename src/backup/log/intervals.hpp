@@ -25,6 +25,8 @@ void sort_intervals(BucketLog& log);
 bool append_page(BucketLog& log, const ChangePage& page, std::uint64_t sequence);
 /// Gives up the cursor. The intervals stay as they are for good.
 void end_intervals(BucketLog& log);
+/// Ends an interval of the bucket with the times that it had in `last`, after which the log breaks.
+void cut_interval(LogInterval& interval, const std::string& bucket, const LogObject& last);
 /// Forgets the intervals whose bases are not among these backups.
 void keep_intervals_of(LogObject& head, const std::vector<std::string>& backups);
 
@@ -37,15 +39,5 @@ struct TimeRange {
 };
 /// The union of the intervals, in order.
 std::vector<TimeRange> restorable_ranges(const std::vector<LogInterval>& intervals);
-
-struct BucketReplay {
-  std::string bucket{};
-  WallTime time = 0;
-  LogInterval interval{};
-};
-/// How to restore the buckets `names` to `time`, in name order. Without names: the buckets that
-/// were followed then. Error not_found, which names the nearest restorable times.
-Result<std::vector<BucketReplay>> plan_replay(const LogObject& head,
-                                              const std::vector<std::string>& names, WallTime time);
 
 }  // namespace ouro::backup

@@ -1,11 +1,14 @@
 #include "backup/log/log_catalog.hpp"
 
 #include "backup/operations/parallel.hpp"
+#include "backup/timeline/timeline_store.hpp"
+#include "runtime/time_text.hpp"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace ouro::backup {
@@ -14,6 +17,15 @@ namespace {
 /// Reading ahead hides the latency of small objects. Large ones would only take more memory.
 constexpr std::size_t log_read_ahead_bytes = std::size_t{8} << 20;
 constexpr Sha256Digest no_predecessor{};
+/// A listing checks only the end of a log, because the whole can take hours to read.
+constexpr std::size_t listing_objects_max = 128;
+constexpr std::size_t listing_bytes_max = std::size_t{16} << 20;
+
+/// The objects at which a replay fails, apart from missing ones.
+struct LogBreaks {
+  std::set<std::uint64_t> damaged{};
+  std::set<std::uint64_t> unchained{};  // a replay can begin with these, but not reach them
+};
 
 std::size_t changes_size(const LogObject& object) {
   std::size_t size = 0;
@@ -30,21 +42,66 @@ std::uint64_t oldest_log_position(std::span<const Summary> backups, std::uint64_
   return oldest;
 }
 
-/// Ends the interval at the last object before a missing one.
-Status cut_at_missing_object(Repository& repository, const LogSpan& present,
-                             const std::string& bucket, LogInterval& interval) {
-  const auto begin = std::ranges::lower_bound(present.sequences, interval.first);
-  const auto end = std::ranges::upper_bound(present.sequences, interval.last);
-  if (interval.to == 0 || std::cmp_greater(end - begin, interval.last - interval.first)) return {};
-  std::uint64_t missing = interval.first;
-  for (auto at = begin; at < end && *at == missing; ++at) ++missing;
-  interval.to = 0;
-  if (missing == interval.first) return {};
-  Result<LogObject> before = repository.read_log_object(present.founding, missing - 1);
-  if (!before) return is_damage(before.error()) ? Status() : before.error();
-  for (const LogInterval& then : before->buckets[bucket].intervals)
-    if (then.base == interval.base && then.from == interval.from) interval.to = then.to;
+/// Checks these objects from the last backwards, until it has read `bytes_max` of changes.
+Status find_breaks(Repository& repository, const LogSpan& span, std::size_t bytes_max,
+                   LogBreaks& breaks) {
+  std::size_t bytes = 0;
+  LogObject next;
+  for (auto at = span.sequences.rbegin(); at != span.sequences.rend() && bytes < bytes_max; ++at) {
+    if (repository.environment().interrupted()) return interruption();
+    const Result<LogObject> object = repository.read_log_object(span.founding, *at);
+    if (!object && !is_unusable(object.error())) return object.error();
+    if (!object && is_damage(object.error())) breaks.damaged.insert(*at);
+    if (!object) continue;
+    if (next.sequence == *at + 1 && next.predecessor != no_predecessor &&
+        next.predecessor != object->hash)
+      breaks.unchained.insert(next.sequence);
+    next = {span.founding, *at, object->predecessor};
+    bytes += changes_size(*object);
+  }
   return {};
+}
+
+/// The first object of the interval at which a replay fails; beyond its last if there is none.
+std::uint64_t first_break(const LogInterval& interval, std::span<const std::uint64_t> present,
+                          const LogBreaks& breaks) {
+  const auto begin = std::ranges::lower_bound(present, interval.first);
+  const auto gap = std::partition_point(begin, present.end(), [&](const std::uint64_t& sequence) {
+    return std::cmp_equal(sequence - interval.first, &sequence - &*begin);
+  });
+  std::uint64_t first = interval.first + static_cast<std::uint64_t>(gap - begin);
+  if (const auto at = breaks.damaged.lower_bound(interval.first); at != breaks.damaged.end())
+    first = std::min(first, *at);
+  if (const auto at = breaks.unchained.upper_bound(interval.first); at != breaks.unchained.end())
+    first = std::min(first, *at);
+  return first;
+}
+
+/// Ends each interval of the log before its first break, and returns the ranges that remain.
+Result<std::vector<RestorableRange>> intact_ranges(Repository& repository, Timeline& timeline,
+                                                   std::uint64_t founding,
+                                                   const LogBreaks& breaks) {
+  const auto cut = [&](const std::string& name, LogInterval& interval) -> Status {
+    const std::uint64_t end = first_break(interval, timeline.logs.at(founding).sequences, breaks);
+    if (end > interval.last) return {};
+    const Result<LogObject> last =
+        end == interval.first ? LogObject() : repository.read_log_object(founding, end - 1);
+    if (!last && !is_unusable(last.error())) return last.error();
+    cut_interval(interval, name, last ? *last : LogObject());
+    return {};
+  };
+  std::vector<RestorableRange> ranges;
+  for (auto& [name, bucket] : timeline.buckets) {
+    for (Life& life : bucket.lives) {
+      if (life.id.cluster != founding) continue;
+      for (Snapshot& snapshot : life.snapshots)
+        for (LogInterval& interval : snapshot.intervals)
+          if (const Status ended = cut(name, interval); !ended) return ended.error();
+    }
+    for (const TimeRange& range : timeline.ranges(name, founding))
+      ranges.push_back({founding, name, range});
+  }
+  return ranges;
 }
 
 Status check_logged_changes(const LogObject& object) {
@@ -56,9 +113,10 @@ Status check_logged_changes(const LogObject& object) {
 }
 
 /// `expected` is the sequence number with which the span should begin.
-Status verify_log(Repository& repository, const LogSpan& span, std::uint64_t expected,
-                  VerifiedLogs& report) {
+Result<LogBreaks> verify_log(Repository& repository, const LogSpan& span, std::uint64_t expected,
+                             VerifiedLogs& report) {
   const std::size_t problems_max = report.problems.size() + 100;
+  std::vector<std::uint64_t> suspects;
   const auto visit = [&](std::uint64_t sequence, const Result<LogObject>& object) -> Result<bool> {
     if (sequence != expected)
       report.problems.push_back(fmt::format("{} is missing; the log continues at {}",
@@ -68,9 +126,14 @@ Status verify_log(Repository& repository, const LogSpan& span, std::uint64_t exp
     const Status intact = object ? check_logged_changes(*object) : object.error();
     if (!intact && !is_unusable(intact.error())) return intact.error();
     if (!intact) report.problems.push_back(intact.error().message);
+    if (!intact) suspects.insert(suspects.end(), {sequence - 1, sequence});
     return report.problems.size() + 1 < problems_max;
   };
-  return read_log(repository, span, visit);
+  LogBreaks breaks;
+  Status read = read_log(repository, span, visit);
+  if (read) read = find_breaks(repository, {span.founding, suspects}, SIZE_MAX, breaks);
+  if (!read) return read.error();
+  return breaks;
 }
 
 }  // namespace
@@ -126,26 +189,26 @@ Status read_log(Repository& repository, const LogSpan& span,
 
 Result<std::vector<RestorableRange>> list_ranges(Repository& repository,
                                                  const std::vector<std::string>& backups) {
-  const Result<LogInventory> logs = repository.list_logs();
-  if (!logs) return logs.error();
+  std::vector<CatalogEntry> catalog;
+  catalog.reserve(backups.size());
+  for (const std::string& id : backups) catalog.push_back({{id}});
+  Result<Timeline> timeline = read_intervals(repository, std::move(catalog));
+  if (!timeline) return timeline.error();
   std::vector<RestorableRange> ranges;
-  for (const auto& [founding, sequences] : *logs) {
-    Result<LogObject> head = read_log_head(repository, founding, sequences);
-    if (!head && !is_unusable(head.error())) return head.error();
-    if (!head) {
+  for (const auto& [founding, log] : timeline->logs) {
+    if (log.unreadable) {
       repository.environment().notify("warning: restorable times are not shown: " +
-                                      head.error().message);
+                                      log.unreadable->message);
       continue;
     }
-    keep_intervals_of(*head, backups);
-    for (auto& [name, log] : head->buckets) {
-      for (LogInterval& interval : log.intervals) {
-        const Status cut = cut_at_missing_object(repository, {founding, sequences}, name, interval);
-        if (!cut) return cut.error();
-      }
-      for (const TimeRange& range : restorable_ranges(log.intervals))
-        ranges.push_back({founding, name, range});
-    }
+    const auto newest =
+        std::span(log.sequences).last(std::min(log.sequences.size(), listing_objects_max));
+    LogBreaks breaks;
+    const Status checked = find_breaks(repository, {founding, newest}, listing_bytes_max, breaks);
+    const auto intact =
+        checked ? intact_ranges(repository, *timeline, founding, breaks) : checked.error();
+    if (!intact) return intact.error();
+    ranges.insert(ranges.end(), intact->begin(), intact->end());
   }
   return ranges;
 }
@@ -157,15 +220,25 @@ Result<VerifiedLogs> verify_logs(Repository& repository, std::span<const Summary
     return report;
   if (const Result<bool> locked = repository.lock_for_reading(); !locked) return locked.error();
   const LockRelease release(repository);
-  const Result<LogInventory> logs = repository.list_logs();
-  if (!logs) return logs.error();
-  for (const auto& [founding, sequences] : *logs) {
+  std::vector<CatalogEntry> catalog;
+  for (const Summary& backup : backups) catalog.push_back({backup});
+  Result<Timeline> timeline = read_intervals(repository, std::move(catalog));
+  if (!timeline) return timeline.error();
+  for (const auto& [founding, log] : timeline->logs) {
+    const std::vector<std::uint64_t>& sequences = log.sequences;
     const std::uint64_t position = oldest_log_position(backups, founding);
     if (position == 0) continue;
     const LogSpan span{
         founding, {std::ranges::upper_bound(sequences, position), sequences.end()}, workers};
-    if (const Status read = verify_log(repository, span, position + 1, report); !read)
-      return read.error();
+    const Result<LogBreaks> breaks = verify_log(repository, span, position + 1, report);
+    if (!breaks) return breaks.error();
+    if (report.problems.empty()) continue;
+    const auto intact = intact_ranges(repository, *timeline, founding, *breaks);
+    if (!intact) return intact.error();
+    for (const RestorableRange& each : *intact)
+      repository.environment().notify(fmt::format("the log of bucket {} is intact from {} to {}",
+                                                  each.bucket, rfc3339(each.range.from),
+                                                  rfc3339(each.range.to)));
   }
   return report;
 }

@@ -33,8 +33,9 @@ struct RestorableRange {
   std::string bucket{};
   TimeRange range{};
 };
-/// Those whose bases are among `backups`. A range ends before a missing object. A log that cannot
-/// be read, as without its key, causes a warning.
+/// Those whose bases are among `backups`. A range ends before a missing object, and before a
+/// damaged or foreign one among the newest. A log that cannot be read, as without its key, causes a
+/// warning.
 Result<std::vector<RestorableRange>> list_ranges(Repository& repository,
                                                  const std::vector<std::string>& backups);
 
@@ -42,7 +43,8 @@ struct VerifiedLogs {
   std::uint64_t objects = 0;
   std::vector<std::string> problems{};  ///< At most 100 of each log.
 };
-/// Reads all objects that follow one of these backups, and checks their chain.
+/// Reads all objects that follow one of these backups, and checks their chain. After a problem,
+/// it names the times that remain.
 Result<VerifiedLogs> verify_logs(Repository& repository, std::span<const Summary> backups,
                                  unsigned workers);
 

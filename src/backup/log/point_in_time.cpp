@@ -1,16 +1,13 @@
 #include "backup/log/point_in_time.hpp"
 
 #include "backup/log/log_catalog.hpp"
-#include "backup/operations/bucket_types.hpp"
-#include "backup/operations/catalog.hpp"
 #include "backup/operations/restore_tables.hpp"
+#include "backup/operations/table_definitions.hpp"
+#include "backup/timeline/timeline_store.hpp"
 #include "base/coding.hpp"
 #include "runtime/time_text.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <map>
 #include <numeric>
 #include <set>
 #include <utility>
@@ -28,82 +25,6 @@ std::string scratch_key(const std::string& bucket, std::string_view key) {
   return bytes;
 }
 
-/// Over all buckets of a log.
-struct LogExtent {
-  WallTime from = latest_time;
-  WallTime to = 0;
-  std::string base{};  // the newest that serves the given time; empty if none does
-};
-
-LogExtent extent_of(const LogObject& head, WallTime time) {
-  LogExtent extent;
-  for (const auto& [name, log] : head.buckets) {
-    for (const LogInterval& interval : log.intervals) {
-      if (interval.to == 0) continue;
-      extent.from = std::min(extent.from, interval.from);
-      extent.to = std::max(extent.to, interval.to);
-      if (time == latest_time || (interval.from <= time && time <= interval.to))
-        extent.base = std::max(extent.base, interval.base);
-    }
-  }
-  return extent;
-}
-
-/// The follower of a rebuilt cluster may start before the restore. Its log must not hide that of
-/// the lost cluster: an error if only that has the time, or if its base has far more keys.
-Status check_earlier_logs(Repository& repository, const LogObject& head,
-                          const std::vector<LogObject>& others, WallTime time) {
-  const LogExtent own = extent_of(head, time);
-  LogExtent earlier;
-  for (const LogObject& other : others)
-    if (LogExtent each = extent_of(other, time);
-        !each.base.empty() && earlier.to < each.to && each.to < own.from)
-      earlier = std::move(each);
-  if (earlier.base.empty()) return {};
-  if (own.base.empty())
-    return Error{ErrorCode::not_found,
-                 fmt::format("this cluster's log begins at {}; nothing was changed. An earlier "
-                             "cluster's log has that time: select it with --backup {}",
-                             rfc3339(own.from), earlier.base)};
-  const Result<ManifestIndex> ours = repository.read_index(manifest_name(own.base));
-  if (!ours) return ours.error();
-  const Result<ManifestIndex> theirs = repository.read_index(manifest_name(earlier.base));
-  if (!theirs) return is_unusable(theirs.error()) ? Status() : theirs.error();
-  if (ours->summary.keys > theirs->summary.keys / 2) return {};
-  return Error{
-      ErrorCode::invalid_argument,
-      fmt::format("this cluster's log continues backup {}, which has {} keys, and an "
-                  "earlier cluster's continues {}; nothing was changed. Choose one with --backup",
-                  own.base, ours->summary.keys, earlier.base)};
-}
-
-/// The base of the last interval that begins by `time`, or else of the first. Empty without one.
-std::string nearest_base(const BucketLog& log, WallTime time) {
-  std::string base;
-  for (const LogInterval& interval : log.intervals)
-    if (interval.to != 0 && (base.empty() || interval.from <= time)) base = interval.base;
-  return base;
-}
-
-/// Forgets the buckets from which no table can be restored. The head does not have their types.
-Status keep_table_buckets(Repository& repository, LogObject& head, WallTime time) {
-  std::map<std::string, std::set<std::string>> names_by_base;
-  std::erase_if(head.buckets,
-                [time](const auto& entry) { return nearest_base(entry.second, time).empty(); });
-  for (const auto& [name, log] : head.buckets) names_by_base[nearest_base(log, time)].insert(name);
-  for (const auto& [id, names] : names_by_base) {
-    const Result<Manifest> base = repository.read_manifest(manifest_name(id));
-    if (!base && !is_unusable(base.error())) return base.error();
-    if (!base) continue;  // an error only if the replay needs it
-    for (const BucketBackup& bucket : base->buckets)
-      if (names.contains(bucket.info.name) && !holds_tables(bucket.info))
-        head.buckets.erase(bucket.info.name);
-  }
-  if (!head.buckets.empty()) return {};
-  return Error{ErrorCode::not_found,
-               "the log has no restorable bucket with tables; nothing was changed. Omit --at"};
-}
-
 Error broken_log(const std::string& what) {
   return {ErrorCode::corruption, what +
                                      "; nothing was changed. Choose a time before that part of the "
@@ -113,24 +34,17 @@ Error broken_log(const std::string& what) {
 }  // namespace
 
 Result<Manifest> PointInTime::open(const ClusterInfo& target, RestoreJournal& journal) {
-  Result<LogObject> head = choose_log(target, journal);
-  if (!head) return head.error();
-  if (!options_.table.empty() && options_.buckets.empty())
-    if (const Status kept = keep_table_buckets(repository_, *head, *options_.at); !kept)
-      return kept.error();
-  const auto replays = plan_replay(*head, options_.buckets, *options_.at);
-  if (!replays) return replays.error();
+  const Result<SourceChoice> choice = find_source(repository_, target, options_, journal);
+  if (!choice) return choice.error();
   journal.at = *options_.at;
-  journal.log_sequence = head->sequence;
-  journal.backup = std::ranges::min_element(*replays, {}, [](const BucketReplay& each) {
-                     return each.interval.first;
-                   })->interval.base;
-  Result<Manifest> manifest = read_bases(*replays);
+  journal.log_sequence = choice->log_sequence;
+  journal.backup = choice->backup.id;
+  Result<Manifest> manifest = read_bases(choice->replays);
   if (!manifest) return manifest;
   Result<std::unique_ptr<Scratch>> scratch = options_.make_scratch();
   if (!scratch) return scratch.error();
   scratch_ = *std::move(scratch);
-  if (const Status folded = fold_log(head->founding); !folded) return folded.error();
+  if (const Status folded = fold_log(choice->founding); !folded) return folded.error();
   for (std::size_t i = 0; i < sources_.size(); ++i) {
     Result<BucketBackup> bucket = assemble(i);
     if (!bucket) return bucket.error();
@@ -156,89 +70,31 @@ std::vector<RestoredPoint> PointInTime::points() const {
   return points;
 }
 
-// The log of the journal's or the named backup, or else the target's own, or else the only one.
-Result<LogObject> PointInTime::choose_log(const ClusterInfo& target,
-                                          const RestoreJournal& journal) {
-  Result<std::vector<std::string>> bases = repository_.backup_ids();
-  if (!bases) return bases.error();
-  if (!options_.backup.empty()) {
-    const Result<std::string> id = find_backup(*bases, options_.backup);
-    if (!id) return id.error();
-    *bases = {*id};
-  }
-  Result<LogInventory> logs = repository_.list_logs();
-  if (!logs) return logs.error();
-  if (journal.log_sequence != 0) {
-    const Result<ManifestIndex> base = repository_.read_index(manifest_name(journal.backup));
-    if (!base) return base.error();
-    logs->clear();
-    (*logs)[base->summary.founding].push_back(journal.log_sequence);
-  }
-  std::optional<LogObject> own;
-  std::vector<LogObject> others;
-  std::optional<Error> unreadable;
-  for (const auto& [founding, sequences] : *logs) {
-    Result<LogObject> head = read_log_head(repository_, founding, sequences);
-    if (!head && (founding == target.founding || !is_unusable(head.error()))) return head;
-    if (!head) {
-      unreadable = head.error();
-      continue;
-    }
-    for (auto& [name, log] : head->buckets) std::string().swap(log.changes);  // frees them
-    keep_intervals_of(*head, *bases);
-    if (extent_of(*head, latest_time).base.empty()) continue;
-    if (founding == target.founding)
-      own = *std::move(head);
-    else
-      others.push_back(*std::move(head));
-  }
-  if (own) {
-    const Status meant = check_earlier_logs(repository_, *own, others, *options_.at);
-    if (!meant) return meant.error();
-    return *std::move(own);
-  }
-  if (unreadable && others.empty()) return *unreadable;
-  if (others.empty())
-    return Error{ErrorCode::not_found, "no log continues " +
-                                           (options_.backup.empty() ? "a backup at the destination"
-                                                                    : "backup " + bases->front()) +
-                                           "; nothing was changed. Omit --at, or wait until ouro "
-                                           "backup follow has saved a restorable time"};
-  if (others.size() > 1 || (unreadable && options_.backup.empty()))
-    return Error{ErrorCode::invalid_argument,
-                 "the destination has logs of several clusters; name a backup before that time "
-                 "with --backup"};
-  return std::move(others.front());
-}
-
 // Returns the newest base without its buckets.
 Result<Manifest> PointInTime::read_bases(const std::vector<BucketReplay>& replays) {
   std::set<std::string> ids;
   for (const BucketReplay& replay : replays) ids.insert(replay.interval.base);
   Manifest newest;
-  std::vector<std::string> left_out;
   for (const std::string& id : ids) {
     Result<Manifest> base = repository_.read_manifest(manifest_name(id));
     if (!base) return base;
     newest = *std::move(base);
-    left_out.clear();
+    const MasterKey* const key = *repository_.key_of(newest.summary);
+    if (!newest.lists_tables)
+      if (const Status loaded = load_table_definitions(repository_, newest, key); !loaded)
+        return loaded.error();
     for (BucketBackup& bucket : std::exchange(newest.buckets, {})) {
       const auto replay = std::ranges::find(replays, bucket.info.name, &BucketReplay::bucket);
-      if (replay == replays.end())
-        left_out.push_back(bucket.info.name);
-      else if (replay->interval.base == id)
-        sources_.push_back({*replay,
-                            DefinitionReplay(bucket.info, newest.summary.started, replay->time),
-                            std::move(bucket.segments), *repository_.key_of(newest.summary)});
+      if (replay == replays.end() || replay->interval.base != id) continue;
+      const bool done = replay->interval.to == 0;
+      sources_.push_back({*replay,
+                          DefinitionReplay(bucket.info, newest.summary.started, replay->time),
+                          std::move(bucket.segments), key, done ? replay->time : 0, done});
     }
   }
   if (sources_.size() != replays.size())
     return broken_log("a backup lacks a bucket that the log builds on");
   std::ranges::sort(sources_, {}, [](const Source& source) { return source.replay.bucket; });
-  if (options_.buckets.empty() && options_.table.empty() && !left_out.empty())
-    repository_.environment().notify(
-        "warning: these buckets were not followed at that time, and are left out: " +
-        some_names(left_out) + "; restore them with --bucket and without --at");
   return newest;
 }
 

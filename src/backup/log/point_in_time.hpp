@@ -2,10 +2,10 @@
 #pragma once
 
 #include "backup/log/definition_replay.hpp"
-#include "backup/log/intervals.hpp"
 #include "backup/log/scratch.hpp"
 #include "backup/operations/restore.hpp"
 #include "backup/operations/restore_plan.hpp"
+#include "backup/timeline/source_choice.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -29,7 +29,7 @@ class PointInTime {
   PointInTime& operator=(const PointInTime&) = delete;
 
   /// As read_selection(); call it once. If `journal` has a log position, the log counts as ending
-  /// there. Otherwise the journal gets the position, and the oldest base as its backup. Errors:
+  /// there. Otherwise the journal gets the position, and SourceChoice::backup. Errors:
   /// not_found if the time is not restorable; corruption if a part of the log is damaged or
   /// missing.
   Result<Manifest> open(const ClusterInfo& target, RestoreJournal& journal);
@@ -52,7 +52,6 @@ class PointInTime {
     std::string start{};  // without a base: its first key in the scratch storage
   };
 
-  Result<LogObject> choose_log(const ClusterInfo& target, const RestoreJournal& journal);
   Result<Manifest> read_bases(const std::vector<BucketReplay>& replays);
   Status fold_log(std::uint64_t founding);
   Status fold(Source& source, const LogObject& object);

@@ -7,44 +7,20 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <map>
-#include <set>
+#include <functional>
+#include <iterator>
 #include <span>
 #include <utility>
 
 namespace ouro::backup {
 namespace {
 
-/// The readable backups that are closest to a cluster, oldest first. One without a founding id may
-/// be of any cluster with its cluster id.
-std::vector<const Summary*> default_candidates(const std::vector<CatalogEntry>& catalog,
-                                               std::uint64_t cluster, std::uint64_t founding) {
-  std::vector<const Summary*> all, same_id, own;
-  bool has_own = false;
-  for (const CatalogEntry& entry : catalog) {
-    if (!entry.damage.empty()) continue;
-    const Summary& backup = entry.summary;
-    all.push_back(&backup);
-    if (backup.cluster != cluster) continue;
-    same_id.push_back(&backup);
-    if (backup.founding == founding || backup.founding == 0) own.push_back(&backup);
-    has_own = has_own || (founding != 0 && backup.founding == founding);
-  }
-  if (has_own) return own;
-  return same_id.empty() ? all : same_id;
-}
-
-/// The backup just before the first one of the history of `backup`, unless its own history
-/// continued afterwards. Null if there is none.
-const Summary* predecessor_of(const std::vector<CatalogEntry>& catalog, const Summary& backup) {
-  const Summary* before = nullptr;
-  bool begun = false;
-  for (const CatalogEntry& entry : catalog) {
-    begun = begun || same_history(entry.summary, backup);
-    if (!begun && entry.damage.empty()) before = &entry.summary;
-    if (begun && before != nullptr && same_history(entry.summary, *before)) return nullptr;
-  }
-  return before;
+/// Adds the elements of `more` that `sorted` lacks.
+template <class T, class Key = std::identity>
+void add_absent_elements(std::vector<T>& sorted, const std::vector<T>& more, Key key = {}) {
+  std::vector<T> all;
+  std::ranges::set_union(sorted, more, std::back_inserter(all), {}, key, key);
+  sorted = std::move(all);
 }
 
 }  // namespace
@@ -115,6 +91,36 @@ Result<std::vector<CatalogEntry>> list_backups(Repository& repository) {
   return read_catalog(repository, &inventory->chunks);
 }
 
+Result<Manifest> read_all_parts(Repository& repository, const std::string& id,
+                                const std::vector<std::string>& wanted) {
+  Result<Manifest> all = repository.read_manifest(manifest_name(id));
+  if (!all || !all->summary.is_partial_base()) return all;
+  const Result<std::vector<CatalogEntry>> catalog = read_catalog(repository, nullptr);
+  if (!catalog) return catalog.error();
+  const std::size_t index = index_in(*catalog, id);
+  if (index == catalog->size()) return Error{ErrorCode::not_found, "backup " + id + " is gone"};
+  const auto name_of = [](const BucketBackup& of) -> const std::string& { return of.info.name; };
+  const auto is_found = [&](const std::string& name) {
+    return std::ranges::binary_search(all->buckets, name, {}, name_of);
+  };
+  for (const std::size_t i : parts_of(*catalog, index)) {
+    const Result<Manifest> part = repository.read_manifest(manifest_name((*catalog)[i].summary.id));
+    if (!part) return part.error();
+    if (part->summary.key != all->summary.key) break;
+    add_absent_elements(all->buckets, part->buckets, name_of);
+    add_absent_elements(all->summary.missed, part->summary.missed);
+    add_absent_elements(all->summary.missed_regions, part->summary.missed_regions);
+    all->lists_tables = part->lists_tables;
+    if (!part->summary.is_partial_base() ||
+        (!wanted.empty() && std::ranges::all_of(wanted, is_found)))
+      return all;
+  }
+  return Error{ErrorCode::not_found,
+               "backup " + id +
+                   " is a partial base that follows no whole backup under its key, so it restores "
+                   "only its own buckets, with --bucket"};
+}
+
 std::string some_names(const std::vector<std::string>& names, std::size_t most) {
   if (names.size() <= most) return fmt::format("{}", fmt::join(names, ", "));
   return fmt::format("{} and {} more", fmt::join(std::span(names).first(most), ", "),
@@ -133,40 +139,17 @@ Result<std::string> find_backup(const std::vector<std::string>& ids, const std::
                "several backups have the number " + wanted + "; pass the whole id"};
 }
 
-Result<DefaultBackup> latest_backup(const std::vector<CatalogEntry>& catalog, std::uint64_t cluster,
-                                    std::uint64_t founding) {
-  if (catalog.empty()) return Error{ErrorCode::not_found, "there is no backup at the destination"};
-  const std::vector<const Summary*> candidates = default_candidates(catalog, cluster, founding);
-  auto newest = catalog.rbegin();
-  while (newest->damage.empty() && &newest->summary != candidates.back()) ++newest;
-  if (!newest->damage.empty())
-    return Error{ErrorCode::corruption, newest->damage + "; choose another backup with --backup"};
-  const Summary& chosen = newest->summary;
-  std::set<std::uint64_t> clusters, foundings;
-  for (const Summary* const candidate : candidates) {
-    clusters.insert(candidate->cluster);
-    if (candidate->founding != 0) foundings.insert(candidate->founding);
-  }
-  if (clusters.size() > 1 || foundings.size() > 1)
-    return Error{ErrorCode::invalid_argument,
-                 "the destination has backups of several clusters; choose one with --backup"};
-  for (auto other = catalog.rbegin(); chosen.keys == 0 && other != catalog.rend(); ++other)
-    if (other->summary.keys > 0)
-      return Error{ErrorCode::invalid_argument,
-                   fmt::format("the newest backup, {}, has no keys, but {} has {}; choose one with "
-                               "--backup",
-                               chosen.id, other->summary.id, other->summary.keys)};
-  for (auto other = candidates.rbegin();
-       !chosen.missed_regions.empty() && other != candidates.rend(); ++other)
-    if ((*other)->missed_regions.empty())
-      return DefaultBackup{
-          chosen.id, fmt::format("backup {} lacks region {}, but {} has all regions", chosen.id,
-                                 fmt::join(chosen.missed_regions, ", "), (*other)->id)};
-  const Summary* const before = predecessor_of(catalog, chosen);
-  if (before == nullptr || before->keys / 2 <= chosen.keys) return DefaultBackup{chosen.id};
-  return DefaultBackup{chosen.id,
-                       fmt::format("backup {} has {} keys, but {} of an earlier cluster has {}",
-                                   chosen.id, chosen.keys, before->id, before->keys)};
+std::vector<std::size_t> parts_of(const std::vector<CatalogEntry>& catalog, std::size_t backup) {
+  std::vector<std::size_t> parts{backup};
+  for (std::size_t i = backup; i-- > 0 && catalog[parts.back()].summary.is_partial_base();)
+    if (!catalog[i].damage.empty() || same_history(catalog[i].summary, catalog[backup].summary))
+      parts.push_back(i);
+  return parts;
+}
+
+std::size_t index_in(const std::vector<CatalogEntry>& catalog, const std::string& id) {
+  const auto is_it = [&id](const CatalogEntry& entry) { return entry.summary.id == id; };
+  return static_cast<std::size_t>(std::ranges::find_if(catalog, is_it) - catalog.begin());
 }
 
 std::vector<ClusterIdentity> clusters_in(const std::vector<CatalogEntry>& catalog) {
@@ -197,47 +180,6 @@ Result<ClusterIdentity> find_cluster(const std::vector<CatalogEntry>& catalog, s
                  fmt::format("there is no backup of cluster {:016x} at the destination", id)};
   return Error{ErrorCode::invalid_argument,
                fmt::format("several clusters have the id {:016x}; pass a founding id", id)};
-}
-
-std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalog,
-                                         Retention retention) {
-  struct Newer {  // complete backups
-    std::size_t count = 0;
-    WallTime newest = 0;
-    std::map<std::set<std::string>, std::size_t> partial;  // by missed regions; not in `count`
-  };
-  // By cluster id and founding id. Founding id 0 counts all with the cluster id.
-  std::map<std::pair<std::uint64_t, std::uint64_t>, Newer> histories;
-  std::map<std::uint64_t, bool> found_keys;  // by cluster id, in backups without a founding id
-  std::vector<std::string> expired;
-  for (auto entry = catalog.rbegin(); entry != catalog.rend(); ++entry) {
-    if (!entry->damage.empty()) continue;  // its cluster is unknown
-    const Summary& backup = entry->summary;
-    const Newer& newer = histories[{backup.cluster, backup.founding}];
-    const bool recent = retention.within != 0 && backup.started + retention.within >= newer.newest;
-    bool last = false;
-    if (backup.founding == 0 && entry->complete()) {
-      const auto [found, is_newest] = found_keys.try_emplace(backup.cluster, false);
-      last = is_newest || (backup.keys > 0 && !found->second);
-      found->second = found->second || backup.keys > 0;
-    }
-    const bool partial = !backup.missed_regions.empty();
-    const std::set<std::string> missed(backup.missed_regions.begin(), backup.missed_regions.end());
-    std::size_t replacements = newer.count;
-    for (const auto& [regions, count] : newer.partial)
-      if (std::ranges::includes(missed, regions)) replacements += count;
-    if (replacements >= std::max<std::size_t>(retention.count, 1) && !recent && !last)
-      expired.push_back(backup.id);
-    if (!entry->complete()) continue;
-    for (const std::uint64_t founding : std::set<std::uint64_t>{0, backup.founding}) {
-      Newer& counted = histories[{backup.cluster, founding}];
-      ++(partial ? counted.partial[missed] : counted.count);
-      if (!partial && counted.newest == 0 && backup.started <= retention.latest_date)
-        counted.newest = backup.started;
-    }
-  }
-  std::ranges::reverse(expired);
-  return expired;
 }
 
 }  // namespace ouro::backup

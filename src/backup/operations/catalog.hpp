@@ -1,11 +1,10 @@
-// Which backups a destination holds, and which of them to use or to keep.
+// Which backups a destination holds.
 #pragma once
 
 #include "backup/repository.hpp"
 
 #include <cstddef>
 #include <cstdint>
-#include <limits>
 #include <string>
 #include <vector>
 
@@ -42,6 +41,10 @@ Status check_new_manifest(Repository& repository, const std::string& object);
 /// The catalog, with missing chunks counted.
 Result<std::vector<CatalogEntry>> list_backups(Repository& repository);
 
+/// The manifest of a backup with the buckets of its parts_of(), or at least the `wanted` ones.
+Result<Manifest> read_all_parts(Repository& repository, const std::string& id,
+                                const std::vector<std::string>& wanted = {});
+
 // The rest is pure code.
 
 /// For a message: the first few names, and how many more there are.
@@ -57,17 +60,12 @@ inline bool same_history(const Summary& a, const Summary& b) {
   return a.cluster == b.cluster && a.founding == b.founding;
 }
 
-struct DefaultBackup {
-  std::string id{};
-  std::string doubt{};  ///< Names another backup that the user may have meant; or empty.
-};
+/// The position of a backup; the size of the catalog if it is absent.
+std::size_t index_in(const std::vector<CatalogEntry>& catalog, const std::string& id);
 
-/// The backup to restore by default: the newest of the cluster with these ids, or else of the only
-/// history with its cluster id, or else of the only history. It never passes over an unreadable
-/// manifest, and is not empty unless all are. Errors: not_found, corruption, and invalid_argument
-/// if the user must choose.
-Result<DefaultBackup> latest_backup(const std::vector<CatalogEntry>& catalog, std::uint64_t cluster,
-                                    std::uint64_t founding);
+/// A partial base stands for the whole cluster: each bucket comes from the first of these backups
+/// that has it. They go back from `backup` to a whole or an unreadable one, if there is any.
+std::vector<std::size_t> parts_of(const std::vector<CatalogEntry>& catalog, std::size_t backup);
 
 struct ClusterIdentity {
   std::uint64_t id = 0;
@@ -86,20 +84,5 @@ std::vector<ClusterIdentity> clusters_in(const std::vector<CatalogEntry>& catalo
 /// The cluster with this founding id, or else the only one with this cluster id. Errors: not_found,
 /// and invalid_argument if several match.
 Result<ClusterIdentity> find_cluster(const std::vector<CatalogEntry>& catalog, std::uint64_t id);
-
-/// Which backups of each history are kept: those that either rule selects.
-struct Retention {
-  std::size_t count = 1;  ///< The newest complete ones. 0 counts as 1.
-  /// Those that began at most this many microseconds before the newest complete one. 0: none.
-  WallTime within = 0;
-  /// The period is not counted back from a backup that is dated later than this.
-  WallTime latest_date = std::numeric_limits<WallTime>::max();
-};
-
-/// The ids to delete, oldest first. Backups without a founding id are superseded by all later ones
-/// with their cluster id, except the last and the last with keys, which may be a lost cluster's.
-/// A backup that lacks a region supersedes only others that lack one.
-std::vector<std::string> expired_backups(const std::vector<CatalogEntry>& catalog,
-                                         Retention retention);
 
 }  // namespace ouro::backup

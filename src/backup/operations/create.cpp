@@ -7,6 +7,7 @@
 #include "backup/operations/journals.hpp"
 #include "backup/operations/parallel.hpp"
 #include "backup/operations/pass_runner.hpp"
+#include "backup/operations/previous_backup.hpp"
 #include "backup/operations/segment_plan.hpp"
 #include "backup/operations/segment_writer.hpp"
 #include "base/feature.hpp"
@@ -77,7 +78,6 @@ class BackupRun {
     if (!info) return info.error();
     if (is_suspiciously_ahead(*info, repository_.now()))
       return time_is_ahead(*info, repository_.now());
-    if (Status quiet = check_no_restore(*info, info->epoch); !quiet) return quiet;
     began_ = saved_ = environment_.elapsed();
     info_ = *info;
     summary_.started = info->time;
@@ -87,12 +87,22 @@ class BackupRun {
     if (const MasterKey* const key = repository_.active_key()) summary_.key = key->id;
     const Result<std::vector<std::string>> ids = repository_.backup_ids();
     if (!ids) return ids.error();
-    Status loaded = warn_of_restores();
-    if (loaded) loaded = load_previous(*ids);
-    if (loaded) loaded = note_log_position();
+    Result<PreviousBackup> previous = find_previous_backup(repository_, *ids, summary_);
+    if (!previous) return previous.error();
+    previous_ = *std::move(previous);
+    sizes_.patches = std::min(sizes_.patches, affordable_patches(previous_.manifest));
+    Status loaded = note_log_position();
+    if (loaded) loaded = check_restores(info_);
+    if (loaded) loaded = warn_of_restores(repository_, info_);
     if (loaded && options_.resume) loaded = load_checkpoint();
     if (loaded) summary_.id = next_id(*ids);
     return loaded;
+  }
+
+  /// A partial base does not wait for a restore; plan_bucket() leaves its buckets out.
+  Status check_restores(ClusterInfo now) const {
+    if (summary_.is_partial_base()) now.restores.clear();
+    return check_no_restore(now, info_.epoch);
   }
 
   std::string next_id(const std::vector<std::string>& ids) {
@@ -113,40 +123,12 @@ class BackupRun {
     const Result<LogInventory> logs = repository_.list_logs();
     if (!logs) return logs.error();
     if (logs->contains(info_.founding)) summary_.log_sequence = logs->at(info_.founding).back();
-    return {};
-  }
-
-  /// Of those without locks: they were abandoned, or ran below feature level 4.
-  Status warn_of_restores() {
-    const Result<std::vector<UnfinishedRestore>> restores = unfinished_restores(repository_);
-    if (!restores) return is_unusable(restores.error()) ? Status() : restores.error();
-    for (const UnfinishedRestore& restore : *restores)
-      if (restore.is_into(info_.identity()))
-        environment_.notify("warning: this backup may lack keys, because " + restore.description());
-    return {};
-  }
-
-  /// Finds the cluster's newest backup whose manifest can be read.
-  Status load_previous(const std::vector<std::string>& ids) {
-    for (auto id = ids.rbegin(); id != ids.rend(); ++id) {
-      if (environment_.interrupted()) return interruption();
-      const Result<ManifestIndex> index = repository_.read_index(manifest_name(*id));
-      if (!index && !is_unusable(index.error())) return index.error();
-      if (!index) repository_.warn_of_unusable(index.error());
-      if (index && id == ids.rbegin() && index->summary.key != no_master_key &&
-          summary_.key == no_master_key)
-        environment_.notify("warning: this backup is not encrypted, but the newest one, " + *id +
-                            ", is; pass --key-file to encrypt");
-      if (!index || !same_history(index->summary, summary_)) continue;
-      previous_sequence_ = sequence_of(*id).value_or(0);
-      if (summary_.founding == 0 || index->summary.key != summary_.key) return {};
-      Result<Manifest> manifest = repository_.read_manifest(manifest_name(*id));
-      if (!manifest && !is_unusable(manifest.error())) return manifest.error();
-      if (!manifest) repository_.warn_of_unusable(manifest.error());
-      if (manifest) previous_ = *std::move(manifest);
-      sizes_.patches = std::min(sizes_.patches, affordable_patches(previous_));
+    // Without a log only `create` takes backups, and earlier releases can go on reading them.
+    if (summary_.log_sequence == 0 || !supports(info_.feature_level, Feature::backup_lineage))
       return {};
-    }
+    using enum BackupOrigin;
+    const bool has_base = previous_.manifest.summary.log_sequence != 0;
+    summary_.origin = options_.base_of.empty() ? create : has_base ? partial_base : whole_base;
     return {};
   }
 
@@ -158,7 +140,7 @@ class BackupRun {
       return checkpoint.error();
     if (!checkpoint || checkpoint->summary.key != summary_.key ||
         !same_history(checkpoint->summary, summary_) ||
-        sequence_of(checkpoint->summary.id) <= previous_sequence_ ||
+        sequence_of(checkpoint->summary.id) <= previous_.whole_sequence ||
         (!options_.local && !checkpoint->summary.missed_regions.empty())) {
       environment_.notify("there is no interrupted backup to resume; starting a new one");
       return {};
@@ -181,6 +163,7 @@ class BackupRun {
   }
 
   Result<std::vector<std::string>> list_buckets() {
+    if (summary_.is_partial_base()) return options_.base_of;
     std::set<std::string> names;
     std::string cursor;
     do {
@@ -200,7 +183,7 @@ class BackupRun {
     std::vector<std::string> names = *std::move(listed);
     // Only the first region can list them.
     if (const auto regions = blocking_regions({.properties = "{}"}, info_);
-        is_local() && !regions.empty()) {
+        is_local() && !regions.empty() && !summary_.is_partial_base()) {
       environment_.notify(fmt::format(
           "warning: all unconfigured buckets are left out, because no node of region {} "
           "is reachable",
@@ -217,18 +200,27 @@ class BackupRun {
       Status status = run_parallel(names.size(), options_.workers, [&](std::size_t i, const auto&) {
         return note_outcome(names[i], plan_bucket(names[i]));
       });
-      if (status) status = read_planned(names, attempt == 1);
+      if (status) status = read_planned(names, attempt == 1 && !summary_.is_partial_base());
       if (!status) return status;
       names.assign(restarts_.begin(), restarts_.end());
       for (const std::string& name : std::exchange(restarts_, {})) buckets_.erase(name);
     }
+    for (const auto& [name, error] : failures_) buckets_.erase(name);
+    report_.lacks_buckets = !failures_.empty();
+    if (report_.lacks_buckets && buckets_.empty()) return failures_.begin()->second;
+    for (const auto& [name, error] : failures_) environment_.notify("warning: " + error.message);
     return {};
   }
 
   Status note_outcome(const std::string& bucket, const Status& status) {
     if (status) return {};
-    if (status.error().code != ErrorCode::stale_epoch) return about_bucket(bucket, status.error());
     const std::lock_guard lock(mutex_);
+    if (const Error error = about_bucket(bucket, status.error());
+        error.code != ErrorCode::stale_epoch) {
+      if (!summary_.is_partial_base() || error.code == ErrorCode::closed) return error;
+      failures_.emplace(bucket, error);
+      return {};
+    }
     if (restarts_.insert(bucket).second)
       environment_.notify("restarting bucket " + bucket + ": " + status.error().message);
     return {};
@@ -236,12 +228,17 @@ class BackupRun {
 
   /// Enters the bucket with the segments that need not be read again.
   Status plan_bucket(const std::string& name) {
+    for (const RestoreInfo& restore : info_.restores)
+      if (std::ranges::count(restore.buckets, name) > 0)
+        return check_no_restore({.restores = {restore}}, info_.epoch);
     const Result<BucketState> state =
         with_retries(environment_, [&] { return cluster_.bucket(name, false); });
     if (!state) return state.error();
     if (const auto regions = blocking_regions(state->info, info_); !regions.empty())
       return leave_out(name, regions);
     BucketBackup bucket{state->info};
+    if (bucket.info.converted_from != 0)
+      bucket.parent = {info_.identity(), bucket.info.converted_from};
     if (Status kept = keep_finished(bucket); !kept) return kept;
     const std::lock_guard lock(mutex_);
     buckets_[name] = bucket;
@@ -253,7 +250,9 @@ class BackupRun {
     std::vector<BucketBackup> planned;
     for (const std::string& name : names)
       if (buckets_.contains(name) && !restarts_.contains(name)) planned.push_back(buckets_[name]);
-    const auto read = [this](PageRequest& request) {
+    const auto read = [this](PageRequest& request) -> Result<RecordPage> {
+      if (const std::lock_guard lock(mutex_); failures_.contains(request.bucket))
+        return failures_.at(request.bucket);
       request.local = is_local();
       if (supports(info_.feature_level, Feature::bucket_replacement)) request.since = info_.epoch;
       Result<RecordPage> page = read_patiently([&] { return cluster_.read(request); });
@@ -265,13 +264,15 @@ class BackupRun {
     const PassContext context{repository_,
                               options_,
                               sizes_,
-                              previous_,
+                              previous_.manifest,
                               strong_sizes_,
                               read,
                               std::bind_front(&BackupRun::add_segment, this),
                               std::bind_front(&BackupRun::note_outcome, this),
                               [this] { save_checkpoint_if_due(); }};
-    const bool shared = supports(info_.feature_level, Feature::backup_scans);
+    // A shared pass fails for all its buckets.
+    const bool shared =
+        supports(info_.feature_level, Feature::backup_scans) && !summary_.is_partial_base();
     return run_passes(context, planned, {shared ? scan_buckets_max : 1, whole_cluster});
   }
 
@@ -407,7 +408,7 @@ class BackupRun {
   /// If this fails, a resumed run only has more to read.
   void save_checkpoint() {
     const Manifest manifest = manifest_so_far();
-    if (manifest.summary.keys == 0) return;
+    if (manifest.summary.keys == 0 || summary_.is_partial_base()) return;
     static_cast<void>(
         repository_.put(checkpoint_name(info_.identity()),
                         seal_manifest(manifest, repository_.active_key(), environment_)));
@@ -422,7 +423,7 @@ class BackupRun {
     if (!info) return info.error();
     if (!info->may_be(info_))
       return Error{ErrorCode::stale_epoch, "the cluster was replaced during the backup"};
-    if (Status quiet = check_no_restore(*info, info_.epoch); !quiet) return quiet;
+    if (Status quiet = check_restores(*info); !quiet) return quiet;
     Manifest manifest = manifest_so_far();
     manifest.access = *access;
     manifest.era = info->era;
@@ -440,6 +441,7 @@ class BackupRun {
       return status;
     }
     report_.summary = std::move(manifest.summary);
+    if (summary_.is_partial_base()) return {};
     static_cast<void>(repository_.remove(checkpoint_name(info_.identity())));  // or a prune does
     return {};
   }
@@ -456,15 +458,15 @@ class BackupRun {
   const CreateOptions& options_;
   ChunkSizes sizes_;
   Summary summary_;
-  ClusterInfo info_;                     // at the start of this run
-  std::uint64_t previous_sequence_ = 0;  // of the cluster's newest backup
-  Manifest previous_;                    // that backup, if this one can store changes against it
+  ClusterInfo info_;  // at the start of this run
+  PreviousBackup previous_;
   Duration began_{};
 
   std::mutex mutex_;  // guards the rest while workers run
   std::map<std::string, BucketBackup> buckets_;
   std::map<std::string, std::uint64_t> strong_sizes_;
   std::set<std::string> restarts_;
+  std::map<std::string, Error> failures_;  // the buckets that a partial base leaves out
   std::set<std::string> missed_;
   std::set<std::string> missed_regions_;
   CreateReport report_;

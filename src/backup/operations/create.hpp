@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace ouro::backup {
 
@@ -25,6 +26,9 @@ struct CreateOptions {
   std::string destination{};  ///< As the cluster records it.
   /// For a follower's base: RecordedBackups::follower_destination before it replaced that report.
   std::string followed_before{};
+  /// For a follower's base: the buckets that need it, in order. From feature level 7 on, it covers
+  /// only those if the cluster already has a base under the same key.
+  std::vector<std::string> base_of{};
 };
 
 struct CreateReport {
@@ -33,6 +37,7 @@ struct CreateReport {
   std::uint64_t chunks_reused = 0;
   std::uint64_t bytes_written = 0;
   bool resumed = false;
+  bool lacks_buckets = false;  ///< A partial base has left out some that it could not read.
 };
 
 /// The object that records the finished ranges of a cluster's running or interrupted backup.

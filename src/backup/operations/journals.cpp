@@ -1,6 +1,7 @@
 #include "backup/operations/journals.hpp"
 
 #include "backup/operations/restore_plan.hpp"
+#include "backup/timeline/timeline_store.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 
@@ -50,11 +51,31 @@ Result<std::vector<UnfinishedRestore>> unfinished_restores(Repository& repositor
   return restores;
 }
 
-Result<DefaultBackup> default_backup(Repository& repository, const ClusterInfo& cluster) {
-  const Result<std::vector<CatalogEntry>> catalog = read_catalog(repository, nullptr);
-  if (!catalog) return catalog.error();
-  Result<DefaultBackup> latest = latest_backup(*catalog, cluster.id, cluster.founding);
-  if (!latest) return latest;
+Result<RestoreJournal> resumable_journal(Repository& repository, const ClusterInfo& cluster,
+                                         const RestoreOptions& options,
+                                         const std::vector<std::string>& ids) {
+  const Result<std::string> object = repository.get(journal_name_for(cluster, options));
+  Result<RestoreJournal> journal = object ? open_journal(*object) : object.error();
+  if (!journal) return journal;
+  const Result<std::string> id =
+      find_backup(ids, options.backup.empty() ? journal->backup : options.backup);
+  if (id && *id == journal->backup && is_recent(*journal, cluster.time) &&
+      journal->at == options.at.value_or(0))
+    return journal;
+  return Error{ErrorCode::not_found, "the journal is of another restore"};
+}
+
+Result<DefaultBackup> chosen_backup(Repository& repository, const ClusterInfo& cluster,
+                                    const RestoreOptions& options,
+                                    const std::vector<std::string>& ids) {
+  if (!options.backup.empty()) {
+    const Result<std::string> id = find_backup(ids, options.backup);
+    if (!id) return id.error();
+    return DefaultBackup{*id};
+  }
+  const Result<SourceChoice> source = find_source(repository, cluster, options);
+  if (!source) return source.error();
+  Result<DefaultBackup> latest = source->backup;
   const Result<std::vector<UnfinishedRestore>> restores = unfinished_restores(repository);
   if (!restores) return is_unusable(restores.error()) ? latest : restores.error();
   for (const UnfinishedRestore& restore : *restores)
@@ -64,6 +85,16 @@ Result<DefaultBackup> default_backup(Repository& repository, const ClusterInfo& 
                                "Choose one with --backup",
                                restore.description(), latest->id)};
   return latest;
+}
+
+Status warn_of_restores(Repository& repository, const ClusterInfo& cluster) {
+  const Result<std::vector<UnfinishedRestore>> restores = unfinished_restores(repository);
+  if (!restores) return is_unusable(restores.error()) ? Status() : restores.error();
+  for (const UnfinishedRestore& restore : *restores)
+    if (restore.is_into(cluster.identity()))
+      repository.environment().notify("warning: this backup may lack keys, because " +
+                                      restore.description());
+  return {};
 }
 
 void discard_journal(Repository& repository, const std::string& name) {

@@ -4,6 +4,8 @@
 #include "backup/cluster.hpp"
 #include "backup/operations/catalog.hpp"
 #include "backup/operations/restore.hpp"
+#include "backup/operations/restore_plan.hpp"
+#include "backup/timeline/source_choice.hpp"
 
 #include <cstdint>
 #include <string>
@@ -27,9 +29,22 @@ std::string journal_name_for(const ClusterInfo& cluster, const RestoreOptions& o
 /// Those that the destination has a journal of, whether they run or were interrupted.
 Result<std::vector<UnfinishedRestore>> unfinished_restores(Repository& repository);
 
-/// latest_backup(), unless a restore of another backup into the cluster is unfinished: a backup
-/// that was taken since has only a part of the keys. That is an invalid_argument error.
-Result<DefaultBackup> default_backup(Repository& repository, const ClusterInfo& cluster);
+/// The recent journal of a restore with these options, of one of the backups `ids`. Errors:
+/// not_found, and those of reading it.
+Result<RestoreJournal> resumable_journal(Repository& repository, const ClusterInfo& cluster,
+                                         const RestoreOptions& options,
+                                         const std::vector<std::string>& ids);
+
+/// The backup that `options` names among `ids`, or else that of find_source(). That is an
+/// invalid_argument error while a restore of another backup into the cluster is unfinished: a
+/// backup that was taken since has only a part of the keys.
+Result<DefaultBackup> chosen_backup(Repository& repository, const ClusterInfo& cluster,
+                                    const RestoreOptions& options,
+                                    const std::vector<std::string>& ids);
+
+/// For a new backup: warns of those without locks, which were abandoned or ran below feature
+/// level 4.
+Status warn_of_restores(Repository& repository, const ClusterInfo& cluster);
 
 /// Deletes a journal, or without the permission to do so replaces it by one of no backup.
 void discard_journal(Repository& repository, const std::string& name);

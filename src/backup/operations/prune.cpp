@@ -2,11 +2,12 @@
 
 #include "backup/log/log_catalog.hpp"
 #include "backup/operations/catalog.hpp"
-#include "backup/operations/cluster_time.hpp"
 #include "backup/operations/create.hpp"
 #include "backup/operations/journals.hpp"
 #include "backup/operations/parallel.hpp"
 #include "backup/store/directory_store.hpp"
+#include "backup/timeline/retention.hpp"
+#include "backup/timeline/timeline_store.hpp"
 #include "base/text.hpp"
 
 #include <fmt/format.h>
@@ -32,7 +33,7 @@ Result<std::vector<std::string>> spare_checkpoints(Repository& repository,
                                                    std::vector<Sha256Digest>& candidates) {
   const auto is_superseded = [&catalog](const Summary& checkpoint) {
     return std::ranges::any_of(catalog, [&checkpoint](const CatalogEntry& entry) {
-      return entry.summary.cluster == checkpoint.cluster &&
+      return entry.summary.cluster == checkpoint.cluster && !entry.summary.is_partial_base() &&
              (checkpoint.founding == 0 || checkpoint.founding == entry.summary.founding) &&
              sequence_of(entry.summary.id) >= sequence_of(checkpoint.id);
     });
@@ -102,17 +103,16 @@ Result<MasterKeyId> log_key_at(Repository& repository, const Summary& backup) {
 
 /// A kept backup under another key than the log's may be no base, so the times after it need the
 /// base before it. Removes that from `expired`. It compares key ids, because prune needs no key.
-Status spare_log_bases(Repository& repository, const std::vector<CatalogEntry>& catalog,
+Status spare_log_bases(Repository& repository, const Timeline& timeline,
                        std::vector<std::string>& expired) {
   if (expired.empty()) return {};
-  const Result<LogInventory> logs = repository.list_logs();
-  if (!logs) return logs.error();
-  for (const auto& [founding, sequences] : *logs) {
+  const std::vector<CatalogEntry>& catalog = timeline.catalog;
+  for (const auto& [founding, log] : timeline.logs) {
     std::optional<MasterKeyId> wanted;  // the log's key at a later backup that needs a base
     for (auto entry = catalog.rbegin(); entry != catalog.rend(); ++entry) {
       const Summary& backup = entry->summary;
       if (!entry->complete() || backup.founding != founding || backup.log_sequence == 0 ||
-          backup.log_sequence >= sequences.back())
+          backup.log_sequence >= log.sequences.back() || backup.is_partial_base())
         continue;
       const bool is_kept = std::ranges::count(expired, backup.id) == 0;
       if (!is_kept && !wanted) continue;
@@ -139,21 +139,25 @@ Result<std::vector<std::string>> backups_to_delete(Repository& repository,
                                                    const PruneOptions& options) {
   const Result<std::vector<UnfinishedRestore>> restores = unfinished_restores(repository);
   if (!restores) return restores.error();
+  const Result<Timeline> timeline = read_intervals(repository, catalog);
+  if (!timeline) return timeline.error();
   const Retention retention{options.keep, options.keep_within_seconds * 1'000'000,
-                            repository.now() + clock_difference_max};
+                            timeline->latest_date};
   for (const CatalogEntry& entry : catalog)
     if (retention.within != 0 && entry.summary.started > retention.latest_date)
       repository.environment().notify("warning: backup " + entry.summary.id +
                                       " is dated in the future; --keep-within does not count "
                                       "back from it");
   std::vector<std::string> ids = expired_backups(catalog, retention);
+  if (retention.within != 0) spare_window(*timeline, retention.within, ids);
   if (const Status chosen = spare_other_clusters(catalog, options, ids); !chosen)
     return chosen.error();
-  if (const Status spared = spare_log_bases(repository, catalog, ids); !spared)
+  if (const Status spared = spare_log_bases(repository, *timeline, ids); !spared)
     return spared.error();
   for (const UnfinishedRestore& restore : *restores)
     if (std::erase(ids, restore.backup) > 0)
       repository.environment().notify("keeping one more backup, because " + restore.description());
+  spare_parts(catalog, ids);
   return ids;
 }
 
@@ -232,13 +236,18 @@ Result<PruneReport> prune_backups(Repository& repository, const PruneOptions& op
   if (!logs) return logs.error();
   if (const Status listed = append_log_partials(repository, *logs, *names); !listed)
     return listed.error();
+  const auto lineage = lineage_before(repository, kept.empty() ? "" : kept.front().id);
+  if (!lineage) return lineage.error();
   const std::vector<std::string> log_objects = expired_log_objects(*logs, kept);
   report.log_objects_deleted = log_objects.size();
   report.chunks_deleted = unused.size();
   report.dry_run = options.dry_run;
   if (options.dry_run) return report;
 
-  std::ranges::transform(report.deleted, std::back_inserter(*names), manifest_name);
+  // The newest first, so that an interruption leaves no partial base without its whole backup.
+  std::transform(report.deleted.rbegin(), report.deleted.rend(), std::back_inserter(*names),
+                 manifest_name);
+  std::ranges::copy(*lineage, std::back_inserter(*names));
   std::ranges::copy(inventory->partials, std::back_inserter(*names));
   Status status =
       delete_objects(repository, names->size(), 1, [&](std::size_t i) { return (*names)[i]; });

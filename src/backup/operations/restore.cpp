@@ -15,6 +15,7 @@
 #include "backup/operations/restore_tables.hpp"
 #include "backup/operations/restore_target.hpp"
 #include "backup/operations/table_definitions.hpp"
+#include "backup/timeline/timeline_store.hpp"
 #include "base/feature.hpp"
 
 #include <algorithm>
@@ -87,30 +88,18 @@ class RestoreRun {
   }
 
   Status choose_backup(const std::vector<std::string>& ids) {
-    Result<std::string> id = std::string();
-    if (!options_.backup.empty()) id = find_backup(ids, options_.backup);
-    if (!id) return id.error();
-    if (Status resumed = try_to_resume(ids, *id); !resumed || report_.resumed) return resumed;
-    if (id->empty() && !options_.at) {
-      const Result<DefaultBackup> latest = default_backup(repository_, info_);
-      if (!latest) return latest.error();
-      doubt_ = latest->doubt;
-      if (!doubt_.empty())
-        environment_.notify("warning: " + doubt_ + "; to restore that one, pass --backup");
-      id = latest->id;
-    }
-    journal_ = {*id};
+    if (Status resumed = try_to_resume(ids); !resumed || report_.resumed) return resumed;
+    const auto chosen =
+        options_.at ? DefaultBackup() : chosen_backup(repository_, info_, options_, ids);
+    if (!chosen) return chosen.error();
+    doubt_ = chosen->doubt;
+    journal_ = {chosen->id};
     return open_backup(journal_);
   }
 
-  Status try_to_resume(const std::vector<std::string>& ids, const std::string& wanted) {
-    const Result<std::string> object = repository_.get(journal_object());
-    if (!object) return is_unusable(object.error()) ? Status() : object.error();
-    Result<RestoreJournal> journal = open_journal(*object);
-    if (!journal || !is_recent(*journal, info_.time) || journal->at != options_.at.value_or(0) ||
-        std::ranges::count(ids, journal->backup) == 0 ||
-        (!wanted.empty() && wanted != journal->backup))
-      return {};
+  Status try_to_resume(const std::vector<std::string>& ids) {
+    Result<RestoreJournal> journal = resumable_journal(repository_, info_, options_, ids);
+    if (!journal) return is_unusable(journal.error()) ? Status() : journal.error();
     if (Status opened = open_backup(*journal); !opened)
       return options_.at && opened.error().code == ErrorCode::not_found ? Status() : opened;
     const Result<std::vector<BucketState>> states = targets(false);
@@ -461,6 +450,8 @@ class RestoreRun {
         return set;
     if (!writable_ || !report_.problems.empty()) return {};
     discard_journal(repository_, journal_object());
+    if (options_.prefix.empty() && options_.rename.empty())
+      record_lineage(repository_, info_, manifest_, *states);
     if (options_.buckets.empty() && options_.prefix.empty() && options_.rename.empty() &&
         !options_.at)
       discard_journals(repository_, info_.identity(), journal_.backup);

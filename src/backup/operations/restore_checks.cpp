@@ -2,6 +2,7 @@
 
 #include "backup/operations/bucket_regions.hpp"
 #include "backup/operations/bucket_types.hpp"
+#include "backup/operations/catalog.hpp"
 #include "backup/operations/parallel.hpp"
 #include "backup/operations/restore_tables.hpp"
 #include "backup/operations/restore_target.hpp"
@@ -90,8 +91,12 @@ Status check_setups(Cluster& cluster, Environment& environment,
 
 Result<Manifest> read_selection(Repository& repository, const std::string& id,
                                 const RestoreOptions& options) {
-  Result<Manifest> manifest = repository.read_manifest(manifest_name(id));
+  Result<Manifest> manifest = read_all_parts(repository, id, options.buckets);
   if (!manifest) return manifest;
+  if (manifest->buckets.size() > manifest->summary.buckets)
+    repository.environment().notify(
+        "backup " + id +
+        " is a partial base; the buckets that it lacks come from the backups before it");
   auto selected = select_buckets(*manifest, options.buckets, options.rename);
   if (!selected) return selected.error();
   manifest->buckets = *std::move(selected);

@@ -9,6 +9,7 @@
 #include "backup/operations/restore_tables.hpp"
 #include "backup/operations/restore_target.hpp"
 #include "backup/operations/table_definitions.hpp"
+#include "backup/timeline/timeline_store.hpp"
 #include "base/feature.hpp"
 
 #include <fmt/format.h>
@@ -55,6 +56,7 @@ class MissingKeysRun {
     const Result<ClusterInfo> info = info_with_settled_time(cluster_, environment_);
     if (!info) return info.error();
     info_ = *info;
+    const Duration began = environment_.elapsed();
     Status status = require(info_.feature_level, Feature::continuous_backup, "--only-missing");
     if (!status) return status;
     if (is_suspiciously_ahead(info_, repository_.now()))
@@ -78,19 +80,17 @@ class MissingKeysRun {
     if (!status) return status;
     status = run_parallel(tasks_.size(), options_.workers,
                           [this](std::size_t i, const auto&) { return load_chunk(tasks_[i]); });
+    // Backups that began during this run may lack its keys.
+    info_.time +=
+        static_cast<WallTime>((environment_.elapsed() - began) / std::chrono::microseconds(1));
+    if (status && report_.problems.empty() && options_.prefix.empty() && options_.rename.empty())
+      record_lineage(repository_, info_, manifest_, targets_);
     return status ? status : as_incomplete(status.error());
   }
 
   Result<Manifest> read_backup(const std::vector<std::string>& ids) {
-    if (!options_.backup.empty()) {
-      const Result<std::string> id = find_backup(ids, options_.backup);
-      return id ? read_selection(repository_, *id, options_) : id.error();
-    }
-    const Result<DefaultBackup> latest = default_backup(repository_, info_);
-    if (!latest) return latest.error();
-    if (!latest->doubt.empty())
-      environment_.notify("warning: " + latest->doubt + "; to restore that one, pass --backup");
-    return read_selection(repository_, latest->id, options_);
+    const Result<DefaultBackup> chosen = chosen_backup(repository_, info_, options_, ids);
+    return chosen ? read_selection(repository_, chosen->id, options_) : chosen.error();
   }
 
   Status plan_bucket(std::size_t index) {

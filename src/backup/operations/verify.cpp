@@ -75,7 +75,8 @@ Result<std::vector<VerifiedBackup>> verify_backups(Repository& repository,
   std::vector<VerifiedBackup> backups;
   std::size_t without_key = 0;
   for (const std::string& id : *ids) {
-    Result<Manifest> manifest = repository.read_manifest(manifest_name(id));
+    Result<Manifest> manifest = wanted.empty() ? repository.read_manifest(manifest_name(id))
+                                               : read_all_parts(repository, id);
     if (!manifest) {
       const Error& error = manifest.error();
       const bool lacks_key = error.code == ErrorCode::invalid_argument;

@@ -28,6 +28,10 @@ Json summary_json(const backup::Summary& summary) {
             {"missed_nodes", summary.missed}};
   if (summary.founding != 0) json["founding"] = fmt::format("{:016x}", summary.founding);
   if (!summary.missed_regions.empty()) json["missed_regions"] = summary.missed_regions;
+  if (summary.origin != backup::BackupOrigin::unrecorded) {
+    json["origin"] = summary.origin == backup::BackupOrigin::create ? "create" : "follow";
+    json["partial"] = summary.is_partial_base();
+  }
   return json;
 }
 
@@ -90,6 +94,9 @@ int print_report(const BackupListing& listing, bool json) {
                     summary.founding == 0 ? "-" : fmt::format("{:016x}", summary.founding),
                     std::to_string(summary.buckets), std::to_string(summary.keys),
                     size_text(summary.bytes), key_id_text(summary.key), state_of(entry)});
+    if (summary.origin == backup::BackupOrigin::whole_base)
+      rows.back().back() += ", follower's base";
+    if (summary.is_partial_base()) rows.back().back() += ", partial base";
     if (!entry.damage.empty()) std::fill(rows.back().begin() + 1, rows.back().end() - 1, "?");
   }
   Json intervals = Json::array();

@@ -1,0 +1,355 @@
+#include "backup/timeline/source_choice.hpp"
+
+#include "backup/timeline/default_review.hpp"
+#include "runtime/time_text.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+
+namespace ouro::backup {
+namespace {
+
+/// The readable backups that are closest to a cluster, oldest first. One without a founding id may
+/// be of any cluster with its cluster id.
+std::vector<const Summary*> default_candidates(const std::vector<CatalogEntry>& catalog,
+                                               std::uint64_t cluster, std::uint64_t founding) {
+  std::vector<const Summary*> all, same_id, own;
+  bool has_own = false;
+  for (const CatalogEntry& entry : catalog) {
+    if (!entry.damage.empty()) continue;
+    const Summary& backup = entry.summary;
+    all.push_back(&backup);
+    if (backup.cluster != cluster) continue;
+    same_id.push_back(&backup);
+    if (backup.founding == founding || backup.founding == 0) own.push_back(&backup);
+    has_own = has_own || (founding != 0 && backup.founding == founding);
+  }
+  if (has_own) return own;
+  return same_id.empty() ? all : same_id;
+}
+
+/// The backup just before the first one of the history of `backup`, unless its own history
+/// continued afterwards. Null if there is none.
+const Summary* predecessor_of(const std::vector<CatalogEntry>& catalog, const Summary& backup) {
+  const Summary* before = nullptr;
+  bool begun = false;
+  for (const CatalogEntry& entry : catalog) {
+    begun = begun || same_history(entry.summary, backup);
+    if (!begun && entry.damage.empty()) before = &entry.summary;
+    if (begun && before != nullptr && same_history(entry.summary, *before)) return nullptr;
+  }
+  return before;
+}
+
+/// The summary of a backup with all its parts.
+Summary whole_summary(const Timeline& timeline, std::size_t backup) {
+  Summary summary = timeline.summary(backup);
+  if (!summary.is_partial_base()) return summary;
+  const Summary& whole = timeline.summary(parts_of(timeline.catalog, backup).back());
+  if (summary.missed_regions.empty()) summary.missed_regions = whole.missed_regions;
+  summary.keys = timeline.unreadable.contains(backup) ? whole.keys : 0;
+  for (const auto& [name, state] : timeline.contents(backup)) summary.keys += state.base->keys;
+  return summary;
+}
+
+Result<SourceChoice> choose_default_backup(const Timeline& timeline, ClusterIdentity target,
+                                           const RestoreOptions& options,
+                                           std::vector<std::string>& notices) {
+  std::vector<CatalogEntry> catalog = timeline.catalog;
+  for (std::size_t i = 0; i < catalog.size(); ++i)
+    if (timeline.backups_of(timeline.summary(i).identity()).back() == i)
+      catalog[i].summary = whole_summary(timeline, i);
+  const Result<DefaultBackup> latest = latest_backup(catalog, target.id, target.founding);
+  if (!latest) return latest.error();
+  const std::size_t backup = index_in(catalog, latest->id);
+  if (timeline.unreadable.contains(backup)) return timeline.unreadable.at(backup);
+  const Status meant = review_default(
+      {timeline, options, timeline.summary(backup).identity(), timeline.contents(backup)}, notices);
+  if (!meant) return meant.error();
+  if (!latest->doubt.empty())
+    notices.push_back("warning: " + latest->doubt + "; to restore that one, pass --backup");
+  return SourceChoice{*latest};
+}
+
+/// Over all buckets of a log.
+struct LogExtent {
+  WallTime from = latest_time;
+  WallTime to = 0;
+  std::optional<std::size_t> base{};  // the newest that serves the given time
+};
+
+LogExtent extent_of(const Timeline& timeline, std::uint64_t founding, WallTime time) {
+  LogExtent extent;
+  for (const auto& [name, log] : timeline.logs.at(founding).head.buckets) {
+    for (const TimeRange& range : timeline.ranges(name, founding)) {
+      extent.from = std::min(extent.from, range.from);
+      extent.to = std::max(extent.to, range.to);
+    }
+    for (const Life* const life : timeline.lives_of(name, founding))
+      if (const auto state =
+              time == latest_time ? timeline.newest_state(*life) : logged_state(*life, time))
+        extent.base = std::max(extent.base.value_or(0), state->base->backup);
+  }
+  return extent;
+}
+
+/// The follower of a rebuilt cluster may start before the restore. Its log must not hide that of
+/// the lost cluster: an error if only that has the time, or if its base has far more keys.
+Status check_earlier_logs(const Timeline& timeline, std::uint64_t founding, WallTime time) {
+  const LogExtent own = extent_of(timeline, founding, time);
+  LogExtent earlier;
+  for (const auto& [other, log] : timeline.logs)
+    if (const LogExtent each = extent_of(timeline, other, time);
+        each.base && earlier.to < each.to && each.to < own.from)
+      earlier = each;
+  if (!earlier.base) return {};
+  const Summary theirs = whole_summary(timeline, *earlier.base);
+  if (!own.base)
+    return Error{ErrorCode::not_found,
+                 fmt::format("this cluster's log begins at {}; nothing was changed. An earlier "
+                             "cluster's log has that time: select it with --backup {}",
+                             rfc3339(own.from), theirs.id)};
+  const Summary ours = whole_summary(timeline, *own.base);
+  if (ours.keys > theirs.keys / 2) return {};
+  return Error{
+      ErrorCode::invalid_argument,
+      fmt::format("this cluster's log continues backup {}, which has {} keys, and an "
+                  "earlier cluster's continues {}; nothing was changed. Choose one with --backup",
+                  ours.id, ours.keys, theirs.id)};
+}
+
+/// The log of the named backup, or else the target's own, or else the only one.
+Result<std::uint64_t> choose_log(const Timeline& timeline, std::uint64_t own, const Summary* named,
+                                 WallTime time) {
+  std::vector<std::uint64_t> usable;
+  std::optional<Error> unreadable;
+  for (const auto& [founding, log] : timeline.logs) {
+    if (named != nullptr && named->founding != founding) continue;
+    if (log.unreadable && founding == own) return *log.unreadable;
+    if (log.unreadable) unreadable = log.unreadable;
+    if (const LogExtent extent = extent_of(timeline, founding, time); extent.base || extent.to != 0)
+      usable.push_back(founding);
+  }
+  if (std::ranges::count(usable, own) > 0) return own;
+  if (unreadable && usable.empty()) return *unreadable;
+  if (usable.empty())
+    return Error{ErrorCode::not_found,
+                 "no log continues " +
+                     (named == nullptr ? "a backup at the destination" : "backup " + named->id) +
+                     "; nothing was changed. Omit --at, or wait until ouro "
+                     "backup follow has saved a restorable time"};
+  if (usable.size() > 1 || unreadable)
+    return Error{ErrorCode::invalid_argument,
+                 "the destination has logs of several clusters; name a backup before that time "
+                 "with --backup"};
+  return usable.front();
+}
+
+bool was_followed_at(const BucketLog& log, WallTime time) {
+  const auto reaches = [time](const LogInterval& interval) { return interval.to >= time; };
+  return log.since <= time && (log.followed || std::ranges::any_of(log.intervals, reaches));
+}
+
+Error not_restorable(const std::string& name, const BucketLog& log, WallTime time) {
+  std::vector<std::string> nearest;
+  for (const TimeRange& range : restorable_ranges(log.intervals)) {
+    if (range.from > time) {
+      nearest.push_back(rfc3339(range.from));
+      break;
+    }
+    nearest = {rfc3339(range.to)};
+  }
+  if (nearest.empty())
+    return {ErrorCode::not_found,
+            "the log has no restorable time of bucket " + name +
+                "; nothing was changed. Select other buckets with --bucket, or omit --at"};
+  const bool is_pending = std::ranges::any_of(log.intervals, [time](const LogInterval& each) {
+    return each.open && each.to != 0 && each.to < time;
+  });
+  return {
+      ErrorCode::not_found,
+      fmt::format(
+          "bucket {} cannot be restored to {}; nothing was changed. The nearest {} {}{}", name,
+          rfc3339(time), nearest.size() == 1 ? "time is" : "times are", fmt::join(nearest, " and "),
+          is_pending ? ". If the follower is running, repeat this after its next write" : "")};
+}
+
+/// The states of one cluster's buckets at the time of a restore. Borrows its members.
+struct StatesAtTime {
+  const Timeline& timeline;
+  const RestoreOptions& options;
+  const LogObject& head;
+  WallTime time;
+  std::optional<SavedStates> named{};  // the contents of the backup that the user has named
+
+  /// The snapshots on which the bucket may build.
+  std::vector<SavedState> bases(const std::string& name) const {
+    std::vector<SavedState> found;
+    for (const Life* const life : timeline.lives_of(name, head.founding))
+      for (const Snapshot& snapshot : life->snapshots)
+        if (!named || (named->contains(name) && named->at(name).base == &snapshot))
+          found.push_back(timeline.state_in(*life, snapshot));
+    return found;
+  }
+
+  /// With the intervals of those snapshots only.
+  BucketLog log_of(const std::string& name) const {
+    BucketLog log = head.buckets.contains(name) ? head.buckets.at(name) : BucketLog();
+    log.intervals.clear();
+    for (const SavedState& each : bases(name))
+      std::ranges::copy(each.base->intervals, std::back_inserter(log.intervals));
+    return log;
+  }
+
+  bool may_have_tables(const std::string& name) const {
+    const Snapshot* nearest = nullptr;
+    for (const SavedState& each : bases(name))
+      if (time == latest_time || !each.base->intervals.empty())
+        if (nearest == nullptr || each.time <= time) nearest = each.base;
+    return nearest != nullptr && nearest->may_have_tables;
+  }
+
+  /// The named buckets, or else those that were followed at that time, or else all of the log.
+  std::vector<std::string> selected() const {
+    if (!options.buckets.empty()) return options.buckets;
+    std::vector<std::string> all, followed;
+    for (const auto& [name, log] : head.buckets) {
+      if (!options.table.empty() && !may_have_tables(name)) continue;
+      all.push_back(name);
+      if (was_followed_at(log_of(name), time)) followed.push_back(name);
+    }
+    return followed.empty() ? all : followed;
+  }
+
+  Result<SavedState> state_of(const std::string& name) const {
+    const std::vector<SavedState> usable = bases(name);
+    for (auto each = usable.rbegin(); each != usable.rend(); ++each) {
+      const auto logged = logged_state(*each->life, time, named ? each->base : nullptr);
+      if (time == latest_time) {
+        const SavedState newest = timeline.newest_state(*each->life);
+        return logged && logged->time == newest.time ? *logged : newest;
+      }
+      if (logged) return *logged;
+    }
+    return not_restorable(name, log_of(name), time);
+  }
+
+  Result<SavedStates> states() const {
+    SavedStates found;
+    for (const std::string& name : selected()) {
+      const Result<SavedState> state = state_of(name);
+      if (!state) return state.error();
+      if (timeline.unreadable.contains(state->base->backup))
+        return timeline.unreadable.at(state->base->backup);
+      found[name] = *state;
+    }
+    if (!found.empty()) return found;
+    return Error{ErrorCode::not_found,
+                 "the log has no restorable bucket with tables; nothing was changed. Omit --at"};
+  }
+};
+
+SourceChoice plan_replays(const ChosenStates& chosen, std::vector<std::string>& notices) {
+  const Timeline& timeline = chosen.timeline;
+  SourceChoice choice{{}, chosen.cluster, timeline.logs.at(chosen.cluster).head.sequence};
+  std::set<std::size_t> bases;
+  for (const auto& [name, state] : chosen.states) {
+    bases.insert(state.base->backup);
+    const LogInterval none{timeline.summary(state.base->backup).id};
+    choice.replays.push_back(
+        {name, state.time, state.interval != nullptr ? *state.interval : none});
+  }
+  choice.backup.id = timeline.summary(*bases.begin()).id;
+  std::vector<std::string> left_out;
+  for (const auto& [name, state] : timeline.contents(*bases.rbegin()))
+    if (!chosen.states.contains(name)) left_out.push_back(name);
+  if (chosen.options.buckets.empty() && chosen.options.table.empty() && !left_out.empty())
+    notices.push_back("warning: these buckets were not followed at that time, and are left out: " +
+                      some_names(left_out) + "; restore them with --bucket and without --at");
+  return choice;
+}
+
+Result<std::size_t> find_readable_backup(const Timeline& timeline, const std::string& wanted) {
+  std::vector<std::string> ids;
+  ids.reserve(timeline.catalog.size());
+  for (const CatalogEntry& entry : timeline.catalog) ids.push_back(entry.summary.id);
+  const Result<std::string> id = find_backup(ids, wanted);
+  if (!id) return id.error();
+  const std::size_t backup = index_in(timeline.catalog, *id);
+  if (timeline.unreadable.contains(backup)) return timeline.unreadable.at(backup);
+  return backup;
+}
+
+}  // namespace
+
+Result<DefaultBackup> latest_backup(const std::vector<CatalogEntry>& catalog, std::uint64_t cluster,
+                                    std::uint64_t founding) {
+  if (catalog.empty()) return Error{ErrorCode::not_found, "there is no backup at the destination"};
+  const std::vector<const Summary*> candidates = default_candidates(catalog, cluster, founding);
+  auto newest = catalog.rbegin();
+  while (newest->damage.empty() && &newest->summary != candidates.back()) ++newest;
+  if (!newest->damage.empty())
+    return Error{ErrorCode::corruption, newest->damage + "; choose another backup with --backup"};
+  const Summary& chosen = newest->summary;
+  std::set<std::uint64_t> clusters, foundings;
+  for (const Summary* const candidate : candidates) {
+    clusters.insert(candidate->cluster);
+    if (candidate->founding != 0) foundings.insert(candidate->founding);
+  }
+  if (clusters.size() > 1 || foundings.size() > 1)
+    return Error{ErrorCode::invalid_argument,
+                 "the destination has backups of several clusters; choose one with --backup"};
+  for (auto other = catalog.rbegin(); chosen.keys == 0 && other != catalog.rend(); ++other)
+    if (other->summary.keys > 0)
+      return Error{ErrorCode::invalid_argument,
+                   fmt::format("the newest backup, {}, has no keys, but {} has {}; choose one with "
+                               "--backup",
+                               chosen.id, other->summary.id, other->summary.keys)};
+  for (auto other = candidates.rbegin();
+       !chosen.missed_regions.empty() && other != candidates.rend(); ++other)
+    if ((*other)->missed_regions.empty())
+      return DefaultBackup{
+          chosen.id, fmt::format("backup {} lacks region {}, but {} has all regions", chosen.id,
+                                 fmt::join(chosen.missed_regions, ", "), (*other)->id)};
+  const Summary* const before = predecessor_of(catalog, chosen);
+  if (before == nullptr || before->keys / 2 <= chosen.keys) return DefaultBackup{chosen.id};
+  return DefaultBackup{chosen.id,
+                       fmt::format("backup {} has {} keys, but {} of an earlier cluster has {}",
+                                   chosen.id, chosen.keys, before->id, before->keys)};
+}
+
+Result<SourceChoice> choose_source(const Timeline& timeline, ClusterIdentity target,
+                                   const RestoreOptions& options,
+                                   std::vector<std::string>& notices) {
+  if (!options.at) return choose_default_backup(timeline, target, options, notices);
+  const WallTime time = *options.at;
+  const Summary* named = nullptr;
+  std::optional<SavedStates> contents;
+  if (!options.backup.empty()) {
+    const Result<std::size_t> backup = find_readable_backup(timeline, options.backup);
+    if (!backup) return backup.error();
+    named = &timeline.summary(*backup);
+    contents = timeline.contents(*backup);
+  }
+  const Result<std::uint64_t> founding = choose_log(timeline, target.founding, named, time);
+  if (!founding) return founding.error();
+  const Result<SavedStates> states =
+      StatesAtTime{timeline, options, timeline.logs.at(*founding).head, time, contents}.states();
+  const ChosenStates chosen{timeline, options, *founding, states ? *states : SavedStates()};
+  const Status meant = time == latest_time && (states || options.buckets.size() == 1)
+                           ? review_default(chosen, notices)
+                           : Status();
+  if (named == nullptr && *founding == target.founding)
+    if (const Status own = check_earlier_logs(timeline, *founding, time); !own) return own.error();
+  if (!states) return states.error();
+  if (!meant) return meant.error();
+  SourceChoice choice = plan_replays(chosen, notices);
+  if (named != nullptr) choice.backup.id = named->id;
+  return choice;
+}
+
+}  // namespace ouro::backup

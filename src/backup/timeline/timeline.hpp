@@ -1,0 +1,94 @@
+// What a destination holds of each bucket: its lives, their backups and their intervals. Pure code.
+#pragma once
+
+#include "backup/log/intervals.hpp"
+#include "backup/operations/catalog.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ouro::backup {
+
+/// A bucket in one backup.
+struct Snapshot {
+  std::size_t backup = 0;  ///< Its position in the catalog.
+  std::uint64_t keys = 0;
+  bool may_have_tables = true;
+  std::vector<LogInterval> intervals{};  ///< Those that build on it and have a time.
+};
+
+struct Life {
+  LifeId id{};
+  std::vector<Snapshot> snapshots{};  ///< Oldest first; at least one.
+};
+
+/// From `time` on, `life` has had the keys of `parent`, by a restore or a conversion.
+struct Descent {
+  LifeId life{};
+  LifeId parent{};
+  WallTime time = 0;
+};
+
+struct BucketTimeline {
+  std::vector<Life> lives{};  ///< Of all clusters, in the order of their first backups.
+  std::vector<Descent> lineage{};
+};
+
+struct ClusterLog {
+  std::vector<std::uint64_t> sequences{};  ///< Of its objects, ascending.
+  LogObject head{};                        ///< Without changes.
+  std::optional<Error> unreadable{};       ///< Why there is no head, as without its key.
+  std::vector<WallTime> written{};         ///< Without a head: the dates of its objects, ascending.
+};
+
+/// A state to which a bucket can be restored. It points into a timeline.
+struct SavedState {
+  const Life* life = nullptr;
+  const Snapshot* base = nullptr;
+  WallTime time = 0;
+  const LogInterval* interval = nullptr;  ///< Null: it is the base itself.
+};
+using SavedStates = std::map<std::string, SavedState>;  ///< By bucket.
+
+/// Set the first three members, and then add each backup in order.
+struct Timeline {
+  std::vector<CatalogEntry> catalog{};
+  WallTime latest_date = latest_time;          ///< Later dates come from a wrong clock.
+  std::map<std::uint64_t, ClusterLog> logs{};  ///< By founding id.
+  std::map<std::string, BucketTimeline> buckets{};
+  std::map<std::size_t, Error> unreadable{};  ///< The backups whose buckets could not be read.
+  std::set<std::size_t> follower_bases{};     ///< Those that a follower took by itself.
+
+  /// Without a manifest, the backup has the buckets that the log builds on it, and they continue
+  /// their lives.
+  void add_backup(std::size_t backup, const Manifest* manifest);
+  void add_lineage(const Manifest& manifest);
+
+  const Summary& summary(std::size_t backup) const { return catalog[backup].summary; }
+  /// The positions of a cluster's backups, ascending.
+  std::vector<std::size_t> backups_of(std::uint64_t cluster) const;
+  /// Oldest first.
+  std::vector<const Life*> lives_of(const std::string& bucket, std::uint64_t cluster) const;
+  /// What a restore of the backup brings back; see parts_of().
+  SavedStates contents(std::size_t backup) const;
+  SavedState state_in(const Life& life, const Snapshot& snapshot) const {
+    return {&life, &snapshot, summary(snapshot.backup).started};
+  }
+  /// In a backup or in the log.
+  SavedState newest_state(const Life& life) const;
+  /// The times that the log can restore from the complete backups, except those `without`.
+  std::vector<TimeRange> ranges(const std::string& bucket, std::uint64_t cluster,
+                                const std::set<std::size_t>& without = {}) const;
+};
+
+/// The state that the log has at `time`, or its last for latest_time. It builds on `base`, or if
+/// that is null on the snapshot that needs the fewest log objects.
+std::optional<SavedState> logged_state(const Life& life, WallTime time,
+                                       const Snapshot* base = nullptr);
+
+}  // namespace ouro::backup

@@ -1,0 +1,158 @@
+// The source of a restore after truncates and rebuilds, partial bases, and the window of a prune.
+#include "tests/backup/timeline_world.hpp"
+#include "tests/support/catch.hpp"
+
+namespace ouro::backup::timeline_test {
+namespace {
+
+using namespace std::chrono_literals;
+
+using World = TimelineWorld;
+
+TEST_CASE("the latest state is a backup if the log ends before it, also after a prune") {
+  for (const bool prunes : {false, true}) {
+    World world;
+    world.settle();
+    world.follower.reset();
+    world.live.fill("orders", 30, "later");
+    world.nightly();
+    if (prunes) world.prune_all(1);
+    world.rebuild();
+    CHECK(world.run(World::recipe("", latest_time))->keys == 38);
+  }
+}
+
+TEST_CASE("a follower's base after a truncate is the default only with a warning") {
+  for (const unsigned level : {6U, 7U}) {
+    World world(level);
+    world.settle();
+    world.live.truncate("carts");
+    world.live.fill("carts", 7, "later");
+    world.settle();
+    CHECK(world.run(World::recipe("carts"), true)->existing == 7);
+    CHECK(world.said("8 keys: --backup " + world.ids().front()));
+    world.nightly();
+    CHECK(world.run(World::recipe("carts"))->keys == 7);
+    CHECK_FALSE(world.said("warning"));
+    world.live.truncate("carts");
+    world.nightly();
+    CHECK(world.run(World::recipe("carts"))->keys == 0);
+    CHECK(world.said("warning"));
+  }
+}
+
+TEST_CASE("a restored or converted life is the default without a warning") {
+  World world;
+  REQUIRE(world.run(World::recipe("orders", world.settle())).has_value());
+  world.live.converted.emplace("carts", ++world.live.buckets["carts"].generation);
+  world.settle();
+  CHECK(world.run(World::recipe(""))->keys == 24);
+  CHECK_FALSE(world.said("warning"));
+  world.nightly();
+  world.prune_all(1);
+  CHECK(world.store.names("lineage/").empty());
+}
+
+TEST_CASE("a follower's base does not hide a bucket of the lost cluster") {
+  for (const unsigned level : {6U, 7U}) {
+    for (const int written : {0, 1}) {
+      World world(level);
+      world.settle();
+      world.rebuild();
+      world.live.fill("photos", written, "today");
+      REQUIRE(world.run(World::recipe("", latest_time)).has_value());
+      world.settle();
+      for (const char* const bucket : {"photos", ""}) {
+        const auto refused = world.run(World::recipe(bucket));
+        REQUIRE_FALSE(refused.has_value());
+        CHECK(refused.error().code == ErrorCode::invalid_argument);
+        CHECK(world.said("8 keys: --backup " + world.ids().front()));
+      }
+      CHECK(world.run(World::recipe("photos", {}, "1"))->keys == 8);
+      CHECK(world.run(World::recipe("orders", latest_time))->keys == 8);
+    }
+  }
+}
+
+TEST_CASE("an empty cluster is no default, even if partial bases have saved it") {
+  World world;
+  world.live.buckets.erase("photos");
+  world.settle();
+  for (const char* const name : {"carts", "orders"}) {
+    world.live.truncate(name);
+    world.settle();
+  }
+  CHECK(world.run(World::recipe("")).error().code == ErrorCode::invalid_argument);
+}
+
+TEST_CASE("a partial base saves its bucket while others are unreadable or locked") {
+  for (const bool locked : {false, true}) {
+    World world;
+    world.settle();
+    for (const char* const name : {"carts", "orders"}) world.live.truncate(name);
+    world.live.fill("orders", 5, "later");
+    if (locked) world.live.locks = {{"carts", 1}, {"photos", 1}};
+    world.environment.fault = [locked](const std::string& step) {
+      const bool fails = step == "names" || step == "scan" || step == "read carts";
+      return fails && !locked ? Status(Error{ErrorCode::io, "no quorum"}) : Status();
+    };
+    world.settle();
+    world.heal();
+    CHECK(world.follower->buckets_without_base() == std::vector<std::string>{"carts"});
+    CHECK(world.restore(World::recipe("", latest_time))->keys == 13);
+    CHECK(world.said("carts was emptied or replaced after the chosen state"));
+  }
+}
+
+TEST_CASE("a partial base does not count as a backup, and expires with the one before it") {
+  World world;
+  world.settle();
+  world.live.truncate("carts");
+  world.settle();
+  // Release 0.6.0 reads versions up to 6, and prunes nothing beside a later one.
+  const std::string partial = world.store.objects[manifest_name(world.ids().back())].bytes;
+  CHECK(check_object(partial, ObjectKind::manifest)->version == 7);
+  CHECK(world.prune_all(1).deleted.empty());
+  CHECK(world.create_of(world.live)->bytes_written == 0);
+  world.live.truncate("carts");
+  world.settle();
+  CHECK(world.prune_all(2).deleted.empty());
+  CHECK(world.prune_all(1).deleted.size() == 2);
+  world.store.objects.erase(manifest_name(world.ids().front()));
+  CHECK(world.run(World::recipe("")).error().code == ErrorCode::not_found);
+}
+
+TEST_CASE("prune keeps the base of each moment in its window, and no more, also without the key") {
+  for (const bool encrypted : {false, true}) {
+    World world(7, encrypted);
+    std::vector<WallTime> hours;
+    for (int hour = 0; hour <= 12; ++hour) {
+      world.live.fill("orders", 8 + hour, "value");
+      hours.push_back(world.settle());
+      if (hour > 0 && hour % 4 == 0) world.nightly();
+      world.environment.wait(1h);
+    }
+    CHECK(world.prune_all(0, 20'000).deleted.size() == 1);
+    CHECK(world.run(World::recipe("orders", hours[7]))->keys == 15);
+  }
+}
+
+TEST_CASE("a follower records where its log is broken, beyond what a listing reads") {
+  World world;
+  world.settle();
+  const WallTime intact = world.settle();
+  const std::string name = world.store.names("log/").back();
+  world.settle();
+  std::string& bytes = world.store.objects[name].bytes;
+  LogObject other = *open_log_object(*check_object(bytes, ObjectKind::log), nullptr);
+  ++other.buckets["carts"].since;
+  bytes = seal_log_object(other, nullptr, world.environment);
+  CHECK(world.ranges().front().range.to == intact);
+  for (int i = 0; i < 50; ++i) world.settle();
+  CHECK(world.ranges().front().range.to == intact);
+  for (const RestorableRange& each : world.ranges())
+    CHECK(world.restore(World::recipe(each.bucket, each.range.to)).has_value());
+}
+
+}  // namespace
+}  // namespace ouro::backup::timeline_test

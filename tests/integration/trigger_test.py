@@ -304,6 +304,19 @@ class DeadLetters(TriggerTest):
         time.sleep(1.5)
         self.assertEqual(len(self.letter_keys("narrow")), 1)
 
+    def test_a_used_up_quota_does_not_end_a_trigger_whose_checkpoint_grows(self):
+        self.use_bucket("splitting")
+        self.ouro("bucket", "set", "limited", "conflict=strong", "shards=1", "quota=1MiB")
+        process = self.trigger("--checkpoint-bucket", "limited")
+        wait_until(lambda: self.cluster.nodes[0].ask(
+            "PUT", f"/v1/kv/limited/{time.monotonic_ns()}", os.urandom(400_000)).status == 409,
+            2 * SECONDS, "the quota is used up", 0.5)
+        self.ouro("bucket", "set", "splitting", "shards=2")
+        self.put(1)
+        self.await_output(process, "warning: cannot save the checkpoint")
+        self.put(2)
+        self.await_change(2)
+
     def test_a_crash_between_the_letter_and_the_position_leaves_one_letter(self):
         self.reject(1)
         process, key = self.trigger("--retries", "0", "--ttl", "2"), f"dynamodb/{self.source.name}/test"

@@ -217,7 +217,8 @@ class StreamDelivery {
   /// A step that fails transiently is repeated when it is next due.
   void note(std::string_view step, const sdk::Outcome<void>& outcome) {
     if (outcome) return;
-    if (is_transient(outcome.error()) || failure_)
+    // The dead letters of any trigger can use up the quota of the checkpoint's bucket.
+    if (is_transient(outcome.error()) || outcome.error().code == "quota_exceeded" || failure_)
       say(fmt::format("warning: cannot {}: {}", step, outcome.error().message));
     else
       failure_ = outcome.error();

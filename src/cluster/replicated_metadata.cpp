@@ -143,7 +143,13 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
 
   void publish_applied() {
     std::shared_ptr<const State> next = std::exchange(unpublished, nullptr);
-    if (next && next->epoch != current->epoch) publish(std::move(next));
+    if (!next) return;
+    if (next->epoch != current->epoch) {
+      publish(std::move(next));
+    } else if (next->triggers != current->triggers) {  // no view depends on them
+      current = next;
+      state.publish(std::move(next));
+    }
   }
 
   // After an unreadable entry the state is incomplete, and the log must stay for a newer build.

@@ -390,6 +390,14 @@ class Reports(TriggerTest):
         self.put(1)
         self.await_change(1)
 
+    def test_reports_do_not_advance_the_epoch(self):
+        def epoch():
+            return json.loads(self.cluster.nodes[0].ask("GET", "/v1/cluster").body)["epoch"]
+        before, rounds = epoch(), 20
+        for _ in range(rounds):
+            self.assertEqual([self.report("PUT", "{}").status, self.report("DELETE").status], [204, 204])
+        self.assertLess(epoch() - before, rounds)  # background work can add a few
+
     def test_invalid_reports_are_rejected(self):
         self.assertEqual(self.report("PUT", '{"lag_seconds":-1}').status, 400)
         for name in ("a/b", "%1b", "x" * 300):

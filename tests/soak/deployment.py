@@ -14,7 +14,7 @@ from schedule import HOME
 MEMORY_MIB, MEMTABLE_MIB = 16, 4
 DOWN_AFTER, STABLE_FOR = 20, 3
 WAIT_SECONDS_MAX = 900
-REPORTERS, REPORT_SECONDS = 3, 60  # follower, trigger and backups change the metadata this often, which is no progress
+REPORTERS, REPORT_SECONDS = 2, 60  # the follower and the backups change the metadata this often, which is no progress
 DIAGNOSTICS = ("cluster", "cluster/autopilot", "overview", "transfers", "hints", "anti-entropy", "workers",
                "shards/bank")
 LINK = "the link between the regions"

@@ -1,4 +1,5 @@
-// The reports of triggers. They are too frequent for the state's audit trail.
+// The reports of triggers. They are too frequent for the state's audit trail, and for a new epoch:
+// the closing of boots, the move of former keys and the autopilot start over at each.
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/rules.hpp"
 
@@ -41,7 +42,6 @@ Result<Applied> carry_out(State& state, const RecordTrigger& record, const Origi
   } else if (std::exchange(*known, report) == report) {
     return already(state, std::move(what));
   }
-  begin(state);
   return untold(state, std::move(what));
 }
 

@@ -10,9 +10,12 @@
 #include "strong/model/plan.hpp"
 
 #include <algorithm>
+#include <chrono>
 
 namespace ouro::api {
 namespace {
+
+constexpr Duration trigger_catch_up_time = std::chrono::seconds(5);
 
 std::optional<Problem> problem_with_trigger_key(const std::string& key) {
   if (std::ranges::count(key, '/') == 2 && !strong::check_lock_name(key)) return std::nullopt;
@@ -65,6 +68,10 @@ Task<HttpResponse> serve_trigger_report(Call call) {
   cluster::CommandBody command = cluster::RecordTrigger{*std::move(report), removes};
   const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
   if (!applied) co_return problem_response(problem_of(applied.error(), true), call.asked);
+  // A report has no epoch of its own, so carry_out() has not waited for this node to apply it.
+  const Instant deadline = call.services.clock.now() + trigger_catch_up_time;
+  const Status visible = co_await call.services.administration.catch_up(deadline);
+  if (!visible) co_return problem_response(problem_of(visible.error(), true), call.asked);
   co_return new_response(204, call.asked);
 }
 

@@ -54,7 +54,7 @@ class Days {
     if (random_.one_in(2)) world_.deploy(name);
     for (std::uint64_t left = random_.below(8); left > 0; --left) write();
     settle();
-    if (random_.one_in(2)) world_.environment.wait(10min);
+    if (random_.one_in(5)) world_.environment.wait(10min);
   }
 
  private:
@@ -103,7 +103,8 @@ class Days {
   }
 
   void prune() {
-    const std::uint64_t within = random_.one_in(3) ? 0 : 1 + random_.below(4000);
+    const std::uint64_t within =
+        random_.one_in(3) ? 0 : 1 + random_.below(random_.one_in(2) ? 60 : 4000);
     const std::vector<RestorableRange> before = world_.ranges();
     const PruneReport report = world_.prune_all(1, within);
     std::erase_if(saved_, [&](const Observed& each) {

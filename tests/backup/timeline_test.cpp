@@ -125,6 +125,7 @@ TEST_CASE("a partial base does not count as a backup, and expires with the one b
 TEST_CASE("prune keeps the base of each moment in its window, and no more, also without the key") {
   for (const bool encrypted : {false, true}) {
     World world(7, encrypted);
+    world.live.buckets.erase("carts");  // so that no interval begins within the window
     std::vector<WallTime> hours;
     for (int hour = 0; hour <= 12; ++hour) {
       world.live.fill("orders", 8 + hour, "value");

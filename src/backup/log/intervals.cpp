@@ -1,7 +1,6 @@
 #include "backup/log/intervals.hpp"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 namespace ouro::backup {
@@ -73,13 +72,6 @@ void cut_interval(LogInterval& interval, const std::string& bucket, const LogObj
   if (!last.buckets.contains(bucket)) return;
   for (const LogInterval& then : last.buckets.at(bucket).intervals)
     if (then.base == interval.base && then.from == interval.from) interval.to = then.to;
-}
-
-void keep_intervals_of(LogObject& head, const std::vector<std::string>& backups) {
-  const std::set<std::string> kept(backups.begin(), backups.end());
-  for (auto& [name, log] : head.buckets)
-    std::erase_if(log.intervals,
-                  [&](const LogInterval& each) { return !kept.contains(each.base); });
 }
 
 std::vector<TimeRange> restorable_ranges(const std::vector<LogInterval>& intervals) {

@@ -27,8 +27,6 @@ bool append_page(BucketLog& log, const ChangePage& page, std::uint64_t sequence)
 void end_intervals(BucketLog& log);
 /// Ends an interval of the bucket with the times that it had in `last`, after which the log breaks.
 void cut_interval(LogInterval& interval, const std::string& bucket, const LogObject& last);
-/// Forgets the intervals whose bases are not among these backups.
-void keep_intervals_of(LogObject& head, const std::vector<std::string>& backups);
 
 /// Both ends are included, and are whole milliseconds, so they can be printed and typed.
 struct TimeRange {

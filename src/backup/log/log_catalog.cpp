@@ -221,6 +221,7 @@ Result<VerifiedLogs> verify_logs(Repository& repository, std::span<const Summary
   if (const Result<bool> locked = repository.lock_for_reading(); !locked) return locked.error();
   const LockRelease release(repository);
   std::vector<CatalogEntry> catalog;
+  catalog.reserve(backups.size());
   for (const Summary& backup : backups) catalog.push_back({backup});
   Result<Timeline> timeline = read_intervals(repository, std::move(catalog));
   if (!timeline) return timeline.error();

@@ -215,8 +215,7 @@ class BackupRun {
   Status note_outcome(const std::string& bucket, const Status& status) {
     if (status) return {};
     const std::lock_guard lock(mutex_);
-    if (const Error error = about_bucket(bucket, status.error());
-        error.code != ErrorCode::stale_epoch) {
+    if (Error error = about_bucket(bucket, status.error()); error.code != ErrorCode::stale_epoch) {
       if (!summary_.is_partial_base() || error.code == ErrorCode::closed) return error;
       failures_.emplace(bucket, error);
       return {};

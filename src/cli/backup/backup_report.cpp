@@ -172,7 +172,9 @@ int print_report(const backup::RestoreReport& report, bool json) {
     }
   }
   Json points = Json::array();
+  bool used_log = false;
   for (const auto& [bucket, time, complete_to] : report.points) {
+    used_log = used_log || time != report.backup.started;
     points.push_back(Json{{"bucket", bucket},
                           {"time", rfc3339(time)},
                           {"time_us", time},
@@ -196,7 +198,7 @@ int print_report(const backup::RestoreReport& report, bool json) {
     print_text(
         fmt::format("restored {} into {} from backup {}{}{}{}{}\n", with_noun(report.keys, "key"),
                     with_noun(report.buckets.size(), "bucket"), report.backup.id,
-                    points.empty() ? "" : " and the log",
+                    used_log ? " and the log" : "",
                     report.existing == 0 ? "" : fmt::format("; {} existed", report.existing),
                     report.resumed ? "; the interrupted run had restored the others" : "",
                     report.expired == 0 ? "" : fmt::format("; {} had expired", report.expired)));

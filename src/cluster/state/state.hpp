@@ -2,7 +2,8 @@
 //
 // A plain value without clock, I/O or chance: two nodes that applied the same commands hold equal
 // states and equal bytes (state_codec.hpp). apply() in apply.hpp changes it, one epoch at a time;
-// nothing else does. Owned by the control loop; everybody else sees the View made from it.
+// nothing else does. Only the reports of triggers change within an epoch. Owned by the control
+// loop; everybody else sees the View made from it.
 #pragma once
 
 #include "base/node_id.hpp"

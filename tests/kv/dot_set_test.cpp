@@ -147,6 +147,23 @@ TEST_CASE("set operations agree with those of sorted sets of dots") {
   }
 }
 
+TEST_CASE("adding a small set to a large one equals adding the large to the small") {
+  for (std::uint64_t seed = 1; seed <= 500; ++seed) {
+    CAPTURE(seed);
+    SeededRandom random(seed);
+    DotSet large = dot_set(random_dots(random, 40));
+    for (std::uint64_t counter = 1; counter < 80; counter += 2)
+      large.add(Dot{{NodeId(2), 2}, counter});
+    DotSet small = dot_set(random_dots(random, 8));
+    if (seed % 3 == 0) large.add_closed({NodeId(1), 1});
+    if (seed % 5 == 0) small.add_closed({NodeId(2), 1});
+    DotSet merged = small;
+    merged.add(large);
+    large.add(small);
+    REQUIRE(large == merged);
+  }
+}
+
 TEST_CASE("intervals added in any order make the same set") {
   for (std::uint64_t seed = 1; seed <= 500; ++seed) {
     CAPTURE(seed);

@@ -347,17 +347,15 @@ Task<void> ClientFeed::deliver_values() {
 // The states of the backlog's next keys, at least one.
 Task<std::vector<Outcome<Found>>> ClientFeed::read_values(std::size_t count, std::size_t bytes) {
   const auto entries = backlog_.peek(std::min(count, value_reads_at_once), bytes);
+  ValueReader& reader = context_.values;
+  if (request_.records)
+    co_return co_await reader.read_records(context_.pages, request_.bucket, entries);
   std::vector<Outcome<Found>> results(entries.size());
   std::vector<Task<void>> reads;
   reads.reserve(entries.size());
-  ValueReader& reader = context_.values;
   for (std::size_t i = 0; i < entries.size(); ++i) {
     const KeyName name{request_.bucket, entries[i].key};
-    if (request_.records)
-      reads.push_back(
-          store_found(reader.read_record(context_.pages, name, entries[i].bytes), results[i]));
-    else
-      reads.push_back(store_found(reader.read(name, entries[i].bytes), results[i]));
+    reads.push_back(store_found(reader.read(name, entries[i].bytes), results[i]));
   }
   co_await when_all(context_.clock(), std::move(reads));
   co_return results;

@@ -29,6 +29,11 @@ void ValueBacklog::seal(std::uint64_t random) {
   // A cursor has one position for the listing, so listed keys stay together and in order.
   const auto listed =
       std::ranges::stable_partition(entries_, [](const Entry& each) { return !each.listed_since; });
+  // In the order of their dots, the keys that remain make few gaps in a cursor.
+  std::stable_sort(entries_.begin(), listed.begin(), [](const Entry& a, const Entry& b) {
+    if (a.arc != b.arc) return a.arc < b.arc;
+    return std::ranges::lexicographical_compare(a.dots.intervals(), b.dots.intervals());
+  });
   const std::size_t starts = size() - listed.size() + (listed.empty() ? 0 : 1);
   std::ranges::rotate(entries_, entries_.begin() + static_cast<std::ptrdiff_t>(random % starts));
 }

@@ -6,6 +6,7 @@
 #include "kv/model/targets.hpp"
 #include "kv/scan/arc_reader.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/when_all.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -26,7 +27,25 @@ Failure too_many_value_reads() {
       {ErrorCode::busy, "too many watches are reading values on this node: try again later"});
 }
 
+Outcome<Found> record_in(const Outcome<MergedArc>& arc, const Placed& placed, WallTime now) {
+  if (!arc) return arc.error();
+  Found found;
+  const auto key = std::ranges::lower_bound(arc->keys, placed.data_key, {}, &MergedKey::data_key);
+  if (key == arc->keys.end() || key->data_key != placed.data_key) return found;
+  std::string record;
+  const Result<bool> exists = append_shown(*key, *placed.bucket, *placed.view, now, record);
+  if (!exists) return local_failure(exists.error());
+  if (*exists) found.values.emplace_back().value = SharedBytes(std::move(record));
+  return found;
+}
+
 }  // namespace
+
+struct ValueReader::ArcRead {
+  LookOrder order;
+  std::size_t bytes = 0;
+  Outcome<MergedArc> result = too_many_value_reads();
+};
 
 ValueReader::ValueReader(Collaborators with, Coordinator& coordinator)
     : with_(with),
@@ -44,30 +63,47 @@ Task<Outcome<Found>> ValueReader::read(KeyName name, std::size_t bytes) {
   co_return *std::move(found);
 }
 
-Task<Outcome<Found>> ValueReader::read_record(PageSource& pages, KeyName name, std::size_t bytes) {
+Task<std::vector<Outcome<Found>>> ValueReader::read_records(
+    PageSource& pages, std::string bucket, std::span<const ValueBacklog::Entry> keys) {
+  const std::shared_ptr<const cluster::View> view = with_.metadata.view();
+  std::vector<Placed> places;
+  places.reserve(keys.size());
+  std::map<ring::Arc, ArcRead> arcs;
+  for (const ValueBacklog::Entry& entry : keys) {
+    const Placed& placed = places.emplace_back(place(view, {bucket, entry.key}));
+    ArcRead& read = arcs[placed.arc.arc];
+    read.order.n = placed.arc.n;
+    read.order.arc = placed.arc.arc;
+    read.order.data_keys.push_back(placed.data_key);
+    read.bytes += entry.bytes;
+  }
+  std::vector<Task<void>> reads;
+  reads.reserve(arcs.size());
+  for (auto& [arc, read] : arcs) reads.push_back(read_arc(pages, view, read));
+  co_await when_all(with_.loop.clock(), std::move(reads));
+  const WallTime now = with_.loop.clock().wall();
+  std::vector<Outcome<Found>> records;
+  records.reserve(places.size());
+  for (const Placed& placed : places)
+    records.push_back(record_in(arcs.at(placed.arc.arc).result, placed, now));
+  co_return records;
+}
+
+Task<void> ValueReader::read_arc(PageSource& pages, std::shared_ptr<const cluster::View> view,
+                                 ArcRead& read) {
   Clock& clock = with_.loop.clock();
-  const std::size_t weight = std::max(bytes, value_read_weight_min);
+  std::vector<std::string>& keys = read.order.data_keys;
+  const std::size_t weight = std::max(read.bytes, keys.size() * value_read_weight_min);
   const LoopSemaphore::Permit permit =
       co_await bytes_in_flight_.acquire(clock, weight, clock.now() + value_read_timeout);
-  if (!permit.granted()) co_return too_many_value_reads();
-  const Placed placed = place(with_.metadata.view(), name);
-  LookOrder order;
-  order.n = placed.arc.n;
-  order.arc = placed.arc.arc;
-  order.data_keys.push_back(placed.data_key);
-  order.records = true;
+  if (!permit.granted()) co_return;
+  // Replicas respond in the order of the request, and a page must be strictly ascending.
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  read.order.records = true;
   ArcReader reader({with_, pages}, ArcReader::local_majority());
-  const Outcome<MergedArc> looked =
-      co_await reader.look(placed.view, std::move(order), clock.now() + value_read_timeout);
-  if (!looked) co_return looked.error();
-  Found found;
-  if (looked->keys.empty()) co_return found;
-  std::string record;
-  const Result<bool> exists =
-      append_shown(looked->keys.front(), *placed.bucket, *placed.view, clock.wall(), record);
-  if (!exists) co_return local_failure(exists.error());
-  if (*exists) found.values.emplace_back().value = SharedBytes(std::move(record));
-  co_return found;
+  read.result = co_await reader.look(std::move(view), std::move(read.order),
+                                     clock.now() + value_read_timeout);
 }
 
 Task<void> ValueReader::serve(Waiters::iterator key, std::size_t bytes) {

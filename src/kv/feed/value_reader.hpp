@@ -2,6 +2,7 @@
 #pragma once
 
 #include "kv/coordinator.hpp"
+#include "kv/feed/value_backlog.hpp"
 #include "kv/replica/part.hpp"
 #include "kv/scan/page_source.hpp"
 #include "runtime/inbox.hpp"
@@ -10,6 +11,7 @@
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,14 +28,18 @@ class ValueReader {
   /// a majority had by then, and no older state than an earlier result. `bytes` is the expected
   /// size of the values. Failures: those of a get, and overloaded.
   Task<Outcome<Found>> read(KeyName name, std::size_t bytes);
-  /// The same read, but not shared. If the key exists, its only value is its backup record.
-  Task<Outcome<Found>> read_record(PageSource& pages, KeyName name, std::size_t bytes);
+  /// The same for several keys, with one read of each arc that is not shared. If a key exists, its
+  /// only value is its backup record.
+  Task<std::vector<Outcome<Found>>> read_records(PageSource& pages, std::string bucket,
+                                                 std::span<const ValueBacklog::Entry> keys);
 
  private:
+  struct ArcRead;
   using Waiter = std::shared_ptr<Inbox<Outcome<Found>>>;
   /// By bucket and key. An entry exists while serve() runs for it.
   using Waiters = std::map<std::pair<std::string, std::string>, std::vector<Waiter>>;
 
+  Task<void> read_arc(PageSource& pages, std::shared_ptr<const cluster::View> view, ArcRead& read);
   Task<void> serve(Waiters::iterator key, std::size_t bytes);
   static Get strict_get(const Waiters::key_type& key, Instant deadline);
 

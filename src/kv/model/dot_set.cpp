@@ -13,6 +13,8 @@ namespace ouro::kv {
 namespace {
 
 constexpr Boot listed_boots_max = 65'536;
+/// A union inserts up to so many intervals into a larger set one by one.
+constexpr std::size_t inserted_intervals_max = 16;
 
 /// All of `interval` comes before `dot`.
 bool before(const Interval& interval, const Dot& dot) {
@@ -194,6 +196,13 @@ void DotSet::add_closed(const Actor& last) {
 }
 
 void DotSet::add(const DotSet& other) {
+  // A merge copies the whole set, which is slow for one that collects the dots of many keys.
+  if (intervals_.size() > inserted_intervals_max &&
+      other.intervals_.size() <= inserted_intervals_max &&
+      std::ranges::none_of(other.intervals_, whole)) {
+    for (const Interval& interval : other.intervals_) add(interval);
+    return;
+  }
   if (other.empty() || covers(other)) return;
   if (other.covers(*this)) {
     intervals_ = other.intervals_;

@@ -457,10 +457,16 @@ class NodeSender {
 }  // namespace
 
 std::unique_ptr<Cluster> make_http_cluster(const client::Client& client,
-                                           std::function<bool()> interrupted) {
+                                           std::function<bool()> interrupted,
+                                           bool follows_rebuild) {
   const auto sender = std::make_shared<NodeSender>(client);
-  return make_http_cluster([sender](const sdk::Request& request) { return sender->send(request); },
-                           std::move(interrupted));
+  const auto send = [sender, follows_rebuild](const sdk::Request& request) {
+    if (!follows_rebuild || request.target != "/v1/backup") return sender->send(request);
+    sdk::Request info = request;
+    info.follows_rebuild = true;
+    return sender->send(info);
+  };
+  return make_http_cluster(send, std::move(interrupted));
 }
 
 std::unique_ptr<Cluster> make_http_cluster(Sender sender, std::function<bool()> interrupted) {

@@ -15,9 +15,10 @@ namespace ouro::backup {
 
 /// Parallel requests are spread over the client's nodes, fail over between them, and wait for the
 /// user's rate limit. Once `interrupted` returns true, they end within about a second; it is called
-/// on any thread.
+/// on any thread. Of several nodes, only those in the cluster that responded first are used. With
+/// `follows_rebuild`, info() moves on to a cluster that has replaced that one.
 std::unique_ptr<Cluster> make_http_cluster(const client::Client& client,
-                                           std::function<bool()> interrupted);
+                                           std::function<bool()> interrupted, bool follows_rebuild);
 
 /// Makes one attempt of a request. Thread-safe.
 using Sender = std::function<Result<client::Answer>(const sdk::Request&)>;

@@ -1,5 +1,6 @@
 """What the tests of `ouro backup` share."""
 import base64
+import datetime
 import json
 import pathlib
 import shutil
@@ -12,6 +13,11 @@ import cluster
 def backup_records(*keys):
     """Each key with one permanent value; see docs/formats/backups.md."""
     return b"".join(bytes([len(key)]) + key.encode() + b"\x01\x03a/b\x00\x00\x01v" for key in keys)
+
+
+def text_of(time_us):
+    epoch = datetime.datetime.fromtimestamp(0, datetime.timezone.utc)
+    return (epoch + datetime.timedelta(microseconds=time_us)).isoformat()
 
 
 def fill(node, bucket, count, value="value"):

@@ -1,20 +1,15 @@
 """`ouro backup follow`, and restores to a time and of missing keys."""
-import datetime
 import json
 import os
+import shutil
 import signal
 import subprocess
 import time
 
 import cluster
 import s3_mock
-from backup_fixture import BackupTest, contents, fill
+from backup_fixture import BackupTest, contents, fill, text_of
 from cluster import run_ouro, wait_until
-
-
-def text_of(time_us):
-    epoch = datetime.datetime.fromtimestamp(0, datetime.timezone.utc)
-    return (epoch + datetime.timedelta(microseconds=time_us)).isoformat()
 
 
 class ContinuousBackup(BackupTest):
@@ -198,6 +193,26 @@ class ContinuousBackup(BackupTest):
         self.assertEqual(self.restore(text_of(before), "--as", "copy")["keys"], 2)
         self.assertNotIn("warning", messages.read_text())
         self.assertEqual(messages.read_text().count("taking a base"), 1)
+
+    def test_a_follower_leaves_its_cluster_only_once_most_addresses_are_in_another(self):
+        servers = [cluster.Process(name, self.root / name) for name in ("own", "other")]
+        for server in servers:
+            self.addCleanup(server.stop)
+        own, other = servers
+        own.start()
+        self.node, self.flags = own.node, ["--node", ",".join(f"127.0.0.1:{each.node.port}" for each in servers)]
+        follower, _, messages = self.follow_encrypted("b")
+        other.start()
+        own.stop()
+        self.await_message(messages, "cannot reach the cluster")
+        own.start()
+        self.await_log(self.now(), ["b"])
+        self.assertNotIn("the cluster was replaced", messages.read_text())
+        own.stop()
+        shutil.rmtree(own.directory)
+        own.start()
+        self.await_message(messages, "the cluster was replaced")
+        self.assertIsNone(follower.poll())
 
     def test_a_follower_outlasts_a_rotation_while_the_cluster_is_down(self):
         server = cluster.Process("n2", self.root / "n2")

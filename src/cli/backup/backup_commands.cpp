@@ -117,7 +117,7 @@ int run_backup_create(BackupArguments& arguments) {
 }
 
 int run_backup_follow(BackupArguments& arguments) {
-  const auto cluster = backup_cluster(arguments.reach);
+  const auto cluster = backup_cluster(arguments.reach, /*follows_rebuild=*/true);
   if (!cluster) return tell_cluster_error(cluster.error());
   const std::string& destination = arguments.destination.destination;
   backup::FollowOptions options{.interval = std::chrono::seconds(arguments.interval_seconds),
@@ -436,10 +436,11 @@ void add_backup(CLI::App& app, Chosen& chosen) {
     add(group, chosen);
 }
 
-Result<std::unique_ptr<backup::Cluster>> backup_cluster(const Reach& reach) {
+Result<std::unique_ptr<backup::Cluster>> backup_cluster(const Reach& reach, bool follows_rebuild) {
   const Result<client::Client> client = client_for(reach);
   if (!client) return client.error();
-  auto cluster = backup::make_http_cluster(*client, ProcessEnvironment::was_interrupted);
+  auto cluster =
+      backup::make_http_cluster(*client, ProcessEnvironment::was_interrupted, follows_rebuild);
   // A wrong address or token fails at once, without the retries of a running operation.
   if (const auto info = cluster->info(); !info && info.error().code != ErrorCode::busy)
     return info.error();

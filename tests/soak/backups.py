@@ -31,6 +31,8 @@ class Backups:
             self.completed[created["id"]] = call
         elif "exited with 4" in error and checks.outages_during(call, self.cluster.conversions):
             self.cluster.report.say(f"a backup failed during a conversion: {error}")
+        elif "exited with 4" in error and checks.outages_during(call, self.cluster.accidents):
+            self.cluster.report.say(f"a backup failed during a restore: {error}")
         elif LINK in failing:
             self.cluster.report.say(f"a backup failed during the outage of {', '.join(failing)}: {error}")
         else:

@@ -69,6 +69,12 @@ def restorable(intervals, until, strong):
     return gaps + [f"the last interval ends {lag:.1f} s too early"] * (lag > 0)
 
 
+def undone(found: set[str], expected: set[str], replaced: set[str]) -> list[str]:
+    """After an undo, a bucket has the keys from before the accident, and none from between the two."""
+    return ([f"{key} is lost" for key in sorted(expected - found)]
+            + [f"{key} has outlasted the restore" for key in sorted(found & replaced)])
+
+
 def with_clock_error(call, skews):
     """The true times that a span of commit stamps can stand for."""
     def widened(seconds):

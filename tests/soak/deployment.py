@@ -34,6 +34,7 @@ class Deployment(contextlib.ExitStack):
         self.strong_placement = ["regions=eu:3,us:2", "home=eu"] if len(self.regions) > 1 else []
         self.outages, self.conversions, self.skews, self.credentials, self.clients = [], [], [], {}, {}
         self.round, self.epoch, self.strong_buckets = None, 0, []
+        self.follower, self.accidents = None, []
         self.local("security", "init", "--dir", self.security)
         source = (DISK_SOURCE + CONNECT_SOURCE + CLOCK_SOURCE).encode()
         tool("cc", "-shared", "-fPIC", "-x", "c", "-", "-o", root / "preload.so", input=source)

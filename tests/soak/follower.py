@@ -5,6 +5,7 @@ import random
 import time
 
 import checks
+from report import Failure
 from schedule import HOME
 from service import Service
 
@@ -21,6 +22,7 @@ class Follower:
         self.service = Service(cluster, "follower", cluster.add_service_user("follower", "backup"),
                                "backup", "follow", *self.destination, "--interval", "5s", "--lock-ttl", "15")
         self.check_caught_up()
+        cluster.follower = self
 
     def crash(self):
         self.service.kill()
@@ -33,9 +35,27 @@ class Follower:
     def to_text(self, moment):
         return datetime.datetime.fromtimestamp(moment + self.wall_offset, datetime.timezone.utc).isoformat()
 
+    def listed(self, bucket: str = "") -> list[dict]:
+        """The intervals of one bucket or of all, as `backup list` shows them."""
+        listing = json.loads(self.cluster.local("backup", "list", *self.destination, "--json"))
+        return [each for each in listing.get("intervals", []) if bucket in ("", each["bucket"])]
+
+    def wait_saved(self, bucket: str) -> str:
+        """A restorable time that has all earlier writes. The first round to end may have begun before them."""
+        def end_after(moment: float) -> str:
+            for each in self.listed(bucket):
+                if self.from_text(each["to"]) > moment:
+                    return each["to"]
+            raise Failure("its log ends earlier")
+
+        end = self.to_text(time.monotonic())
+        for _ in range(2):
+            end = self.cluster.retry(f"the follower saves {bucket}", lambda: end_after(self.from_text(end)))
+        return end
+
     def intervals(self):
         """Those of each application, in the ledger's time."""
-        listed = json.loads(self.cluster.local("backup", "list", *self.destination, "--json")).get("intervals", [])
+        listed = self.listed()
         return {application: sorted((self.from_text(each["from"]), self.from_text(each["to"]))
                                     for each in listed if each["bucket"] == application.name)
                 for application in self.applications}

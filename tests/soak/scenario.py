@@ -2,6 +2,7 @@
 import threading
 import time
 
+import accidents
 import applications
 import checks
 import double_faults
@@ -24,7 +25,8 @@ LOAD_SECONDS = 10  # between the steps of an upgrade, and before the cluster is 
 
 
 def event_function(kind):
-    return next(getattr(module, kind) for module in (events, double_faults, tenant_events) if hasattr(module, kind))
+    modules = events, double_faults, tenant_events, accidents
+    return next(getattr(module, kind) for module in modules if hasattr(module, kind))
 
 
 class Scenario:

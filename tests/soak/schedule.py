@@ -7,16 +7,18 @@ HOME, REMOTE = "eu", "us"
 TABLE_SHARDS = (2, 4, 8)  # in each third of a run
 DESTRUCTIVE = ("death", "wiped_volume", "late_volume", "flipped_bit")
 RESIZING = ("grow", "shrink")
+ON_DESTINATION = ("replaced_destination", "undone_accidents")  # an undo needs the share that the other takes away
+EXCLUSIVE = (DESTRUCTIVE, RESIZING, ON_DESTINATION)  # a round has at most one kind of each
 DOUBLE = ("two_deaths", "death_beside_cache", "two_bad_values", "bad_value_and_death", "corruption_beside_cache")
 # Beside a second fault, the replicas with room may be no majority, and a shard may then trim its history.
 ALONE = (*DOUBLE, "full_disk", "runaway_stream")
 UNTARGETED = ("key_rotation", "full_quota", "heavy_tenant", "region_cut", "two_bad_values", "bad_value_and_death",
-              "replaced_destination", "runaway_stream")
+              *ON_DESTINATION, "runaway_stream")
 # The remote region has only as many nodes as replicas, so it cannot lose one. Cut off, it cannot correct a clock.
 AT_HOME = ("death", "shrink", "two_deaths", "death_beside_cache", "blocked_port", "burst", "clock_skew",
            "corruption_beside_cache")
 KINDS = (*ALONE, *DESTRUCTIVE, *RESIZING, "key_rotation", "full_quota", "heavy_tenant", "burst", "conversion",
-         "replaced_destination", "region_cut", "slow_disk", "hung_disk", "crash_loop", "cut", "blocked_port",
+         *ON_DESTINATION, "region_cut", "slow_disk", "hung_disk", "crash_loop", "cut", "blocked_port",
          "clock_skew", "rolling_restart")
 FULL_SECONDS = ROUND_SECONDS * ((len(KINDS) + len(ALONE) + 1) // 2)  # the shortest run that has every kind
 
@@ -57,7 +59,7 @@ class Schedule:
 def may_overlap(one, other):
     if one == other or one in ALONE or other in ALONE:
         return False
-    return not any(one in group and other in group for group in (DESTRUCTIVE, RESIZING))
+    return not any(one in group and other in group for group in EXCLUSIVE)
 
 
 def pairs(rng, kinds):
@@ -65,7 +67,7 @@ def pairs(rng, kinds):
     while True:
         deck, dealt = rng.sample(kinds, len(kinds)), []
         while deck:
-            first = next((kind for kind in deck if kind in DESTRUCTIVE + RESIZING), deck[0])  # these have less choice
+            first = next((kind for kind in deck if kind in sum(EXCLUSIVE, ())), deck[0])  # these have less choice
             partners = [kind for kind in deck + rng.sample(kinds, len(kinds)) if may_overlap(first, kind)]
             dealt.append([first, *partners[:1]])
             deck = [kind for kind in deck if kind not in dealt[-1]]

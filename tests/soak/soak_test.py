@@ -135,6 +135,9 @@ class Checks(unittest.TestCase):
         self.assert_separates(lambda intervals: checks.restorable(intervals, 9, False), [(0, 4), (6, 9)], [(0, 8)], [])
         self.assert_separates(lambda intervals: checks.restorable(intervals, 9, True), [(0, 9)], [(0, 4), (6, 9)])
 
+    def test_an_undo_fails_if_it_loses_a_key_or_keeps_a_replaced_one(self):
+        self.assert_separates(lambda found: checks.undone(found, {"a"}, {"b"}), {"a", "c"}, {"c"}, {"a", "b"})
+
     def test_only_a_wrong_clock_excuses_a_restore_to_another_moment(self):
         def check(skews):
             window = checks.with_clock_error(Call("a moment", 100, 100), skews)

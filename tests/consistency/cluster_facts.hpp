@@ -20,6 +20,8 @@ struct ClusterFacts {
   bool created_with_watch = true;
   /// A disk has been full, which deletes the values of events.
   bool disks_were_full = false;
+  /// Nothing justifies a trim, so verify() reads watches and streams again from their beginning.
+  bool keeps_all_history = false;
   /// A shard was recovered from a minority. Only "residents", "indexes" and "unique" allow for
   /// that.
   bool lost_writes = false;

@@ -7,13 +7,18 @@ namespace ouro::consistency {
 
 using namespace std::chrono_literals;
 
+RestRequest SdkCall::to(const std::string& bucket) const {
+  RestRequest sent("POST", "/v1/dynamodb/" + bucket, request.dump());
+  sent.fields = {{"Content-Type", "application/x-amz-json-1.0"},
+                 {"X-Amz-Target", std::string(service) + "_20120810." + operation}};
+  return sent;
+}
+
 Task<void> SdkClient::attempt(SdkCall& call) {
   if (call.attempts++ == 0) call.invocation = client_.unique();
-  RestRequest request("POST", "/v1/dynamodb/" + client_.bucket(), call.request.dump());
-  request.fields = {{"Content-Type", "application/x-amz-json-1.0"},
-                    {"X-Amz-Target", std::string(call.service) + "_20120810." + call.operation},
-                    {"amz-sdk-invocation-id", std::to_string(call.invocation)},
-                    {"amz-sdk-request", "attempt=" + std::to_string(call.attempts)}};
+  RestRequest request = call.to(client_.bucket());
+  request.fields.emplace_back("amz-sdk-invocation-id", std::to_string(call.invocation));
+  request.fields.emplace_back("amz-sdk-request", "attempt=" + std::to_string(call.attempts));
   // A retry may then overtake the attempt before it.
   if (client_.random().one_in(12)) request.timeout = 100us * client_.random().below(30);
   const RestResponse response =
@@ -81,6 +86,13 @@ Json table_definition(const std::string& name) {
                         {{"AttributeName", "s"}, {"KeyType", "RANGE"}}};
   table["AttributeDefinitions"] = {{{"AttributeName", "p"}, {"AttributeType", "S"}},
                                    {{"AttributeName", "s"}, {"AttributeType", "N"}}};
+  return table;
+}
+
+Json streamed_table_definition(const std::string& name) {
+  Json table = table_definition(name);
+  table["StreamSpecification"] = {{"StreamEnabled", true},
+                                  {"StreamViewType", "NEW_AND_OLD_IMAGES"}};
   return table;
 }
 

@@ -19,6 +19,8 @@ struct SdkCall {
       : operation(std::move(name)), request(std::move(parameters)) {}
 
   bool succeeded() const { return answered && error.empty(); }
+  /// The HTTP request, without the fields that identify an attempt.
+  RestRequest to(const std::string& bucket) const;
 
   std::string_view service = "DynamoDB";
   std::string operation;
@@ -56,6 +58,8 @@ class SdkClient {
 
 /// For CreateTable, with the partition key `p`, a string, and the sort key `s`, a number.
 Json table_definition(const std::string& name);
+/// The same, with a stream of both images.
+Json streamed_table_definition(const std::string& name);
 Json item_key(const std::string& partition, std::uint64_t sort);
 Json number_value(std::int64_t number);
 std::int64_t number_of(const Json& value);

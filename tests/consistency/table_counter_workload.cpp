@@ -17,10 +17,7 @@ class TableCounterWorkload final : public Workload {
   explicit TableCounterWorkload(RestClient& client) : client_(client) {}
 
   Task<void> prepare() override {
-    Json streamed = table_definition(tables[0]);
-    streamed["StreamSpecification"] = {{"StreamEnabled", true},
-                                       {"StreamViewType", "NEW_AND_OLD_IMAGES"}};
-    co_await sdk_.create_table(std::move(streamed));
+    co_await sdk_.create_table(streamed_table_definition(tables[0]));
     co_await sdk_.create_table(table_definition(tables[1]));
   }
 
@@ -41,6 +38,9 @@ class TableCounterWorkload final : public Workload {
     co_await read_counter(true);
     co_await read_accounts(true);
     co_await mirror_.verify(streamed_transfers_ + counts_.size());
+    if (!client_.facts().keeps_all_history) co_return;
+    StreamMirror late(client_, tables[0]);
+    co_await late.verify(streamed_transfers_ + counts_.size());
   }
 
  private:

@@ -44,6 +44,8 @@ class WatchWorkload final : public Workload {
     const Values stored = co_await client_.final_snapshot("watched/");
     std::set<std::string> keys;
     for (const auto& [key, value] : stored) keys.insert(key);
+    // Client 0 has only written so far.
+    if (client_.facts().keeps_all_history) watchers_[0] = {first_cursor_, has_all_values_};
     for (auto& [client, watcher] : watchers_) {
       if (watcher.cursor.empty()) continue;
       const auto caught_up = [&keys, this](const Watcher& of) {

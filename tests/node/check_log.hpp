@@ -56,6 +56,11 @@ class CheckLog {
     if (++reported_[name] > 2) return;
     violations_.push_back(simulated_time(clock_.now()) + ": violated \"" + name + "\": " + detail);
   }
+  /// Counts the check, and reports it unless it `holds`.
+  void expect(bool holds, const std::string& name, const std::string& detail) {
+    count(name);
+    if (!holds) report(name, detail);
+  }
 
   const CheckCounts& counts() const { return counts_; }
   const std::vector<std::string>& violations() const { return violations_; }

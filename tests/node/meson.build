@@ -102,4 +102,6 @@ suites += {'node': [
     'change_progress_test.cpp',
     'workers_test.cpp',
     'repair_scope_test.cpp',
+    'bystander.cpp',
+    'bystander_sim_test.cpp',
   ), [random_runs, json]]}

@@ -47,14 +47,10 @@ class StrongPhaseRun {
   void note(const std::string& what, NodeId node) {
     note(what + " " + std::to_string(to_integer(node)));
   }
-  void expect(bool holds, const std::string& rule, const std::string& detail) {
-    parts_.log.count(rule);
-    if (!holds) parts_.log.report(rule, detail);
-  }
   void expect(const Response& response, const std::set<unsigned>& statuses,
               const std::string& rule) {
-    expect(statuses.contains(response.status), rule,
-           std::to_string(response.status) + " " + response.body);
+    parts_.log.expect(statuses.contains(response.status), rule,
+                      std::to_string(response.status) + " " + response.body);
   }
 
   Request request(const char* method, const std::string& area, const std::string& rest,
@@ -222,8 +218,8 @@ class StrongPhaseRun {
     check(cluster_.wait(2min, [&pause] { return pause->has_value(); }));
     // Of fewer nodes, a shard needs every one.
     if (cluster_.nodes().size() >= 3)
-      expect(**pause < 5s, "a rolling restart does not stop writes",
-             "a write took " + std::to_string(**pause / 1ms) + " ms");
+      parts_.log.expect(**pause < 5s, "a rolling restart does not stop writes",
+                        "a write took " + std::to_string(**pause / 1ms) + " ms");
     cluster_.network().heal();
   }
 

@@ -875,6 +875,7 @@ paths:
       description: >-
         Deleted keys do not reappear, even from nodes that were down. Returns 404 if the bucket is not configured and has no keys.
         Returns 422 if it has a DynamoDB table with deletion protection. Needs the verbs bucket_admin and delete on the whole bucket.
+        The writes of a followed bucket first wait for up to four seconds, until the backup follower has saved it. An Ouro-Warning header says if it has not.
       parameters:
         - { name: keep, in: query, schema: { enum: [properties] }, description: "Truncate: delete all keys and keep the properties. Also works for a bucket that was never configured." }
         - &only_warnings { name: dry_run, in: query, schema: { enum: [warnings] }, description: "Change nothing, and return what is at risk. Otherwise each warning is an Ouro-Warning header." }
@@ -940,6 +941,7 @@ paths:
                         nodes: { type: integer, description: The number of its nodes that own data. }
                         nodes_down: { type: integer, description: How many of them this node cannot reach. }
                   history_buckets: { type: array, items: { type: string }, description: "The buckets that set history, in name order; absent if there are none." }
+                  awaits_follower: { type: boolean, description: "Writes are stopped until the follower has saved them, so it should save and report at once; absent otherwise." }
                   follower:
                     type: object
                     description: The last report of ouro backup follow; absent if there is none. GET /v1/overview has it too.
@@ -957,6 +959,8 @@ paths:
                             name: { type: string }
                             earliest: { type: string, description: "The start of its newest restorable interval, in RFC 3339; absent until it has a base backup." }
                             latest: { type: string, description: The end of that interval. }
+                            latest_us: { type: integer, description: The same in microseconds since 1970. }
+                            generation: { type: integer }
                             lag_seconds: { type: integer }
                   last_backup:
                     type: object
@@ -1113,7 +1117,7 @@ paths:
         Returns when it has caught up, at about 4 MiB, or after three seconds. Fails with 410 if the bucket does not set history, or if
         changes after the cursor are no longer kept.
       parameters:
-        - { name: since, in: query, schema: { type: string, default: now }, description: "now, or the cursor of the previous page." }
+        - { name: since, in: query, schema: { type: string, default: now }, description: "now, or the cursor of the previous page. For a strong bucket also @ and the first stamp, in microseconds since 1970." }
         - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
       responses:
         "200": { description: "A change page, as described in docs/formats.md.", content: { application/octet-stream: {} } }
@@ -1253,6 +1257,7 @@ paths:
                       required: [name, id, definition]
                       properties: { name: { type: string }, id: { type: string }, definition: { type: string, description: Opaque. } }
                   empty: { type: boolean }
+                  absent_writers: { type: array, items: { type: string }, description: "The unreachable holders of an eventual bucket, if they could acknowledge a write among themselves." }
                   bytes: { type: integer, description: "Strong buckets: an estimate of the size." }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }

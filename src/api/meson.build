@@ -76,7 +76,7 @@ api_hot = {
   ),
   'api_query': files(
     'backup/ordinary_records.cpp',
-    'backup/restore_conflicts.cpp',
+    'admin/restore_conflicts.cpp',
     'backup/strong_records.cpp',
     'dynamodb/capacity.cpp',
     'dynamodb/context.cpp',
@@ -136,6 +136,7 @@ api_cold = {
     'backup/follower_routes.cpp',
     'backup/restore_check_route.cpp',
     'backup/schema_record.cpp',
+    'admin/write_stop.cpp',
     'route_table.cpp',
     'http/audit_record.cpp',
     'http/event_source.cpp',

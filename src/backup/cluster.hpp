@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -37,6 +38,12 @@ struct LastRestore {
   WallTime time = 0;
 };
 
+/// What the follower has last reported of a bucket.
+struct ReportedBucket {
+  std::uint64_t generation = 0;
+  WallTime latest = 0;  ///< Its newest restorable time. 0: it waits for a base backup.
+};
+
 struct ClusterInfo {
   std::uint64_t id = 0;
   WallTime time = 0;
@@ -57,6 +64,8 @@ struct ClusterInfo {
   unsigned default_n = 0;
   std::vector<std::string> history_buckets{};  ///< Those that set `history`, in order.
   RecordedBackups backups{};
+  std::map<std::string, ReportedBucket> followed{};  ///< Empty before release 0.7.0.
+  bool awaits_follower = false;  ///< Writes are stopped until the follower has saved them.
 
   /// False if the two are known to describe different clusters.
   bool may_be(const ClusterInfo& other) const {
@@ -82,6 +91,8 @@ struct BucketState {
   BucketInfo info{};
   std::uint64_t size_estimate = 0;  ///< Bytes; known for strong buckets only.
   bool empty = false;               ///< No keys, locks or tables. Known only if it was asked for.
+  /// The unreachable holders, if they could acknowledge a write among themselves.
+  std::vector<std::string> absent_writers{};
 };
 
 struct PageRequest {
@@ -191,6 +202,7 @@ class Cluster {
   /// Writes only the keys that do not exist. This and the next two need feature level 6.
   virtual Result<UnwrittenKeys> write_missing(const RecordBatch& batch) = 0;
   /// `since` is a cursor or "now". Error stale_epoch if the changes after it are no longer kept.
+  /// A strong bucket also takes "@" and the first stamp, from release 0.7.0 on.
   virtual Result<ChangePage> changes(const BucketGeneration& bucket, const std::string& since) = 0;
   virtual Status report_follower(const std::string& destination,
                                  std::span<const FollowedRange> buckets) = 0;

@@ -126,9 +126,14 @@ class HttpCluster final : public Cluster {
       if (const auto last = json.find("last_backup"); last != json.end())
         info.backups = RecordedBackups{last->at("id"), last->at("destination")};
       if (const auto follower = json.find("follower"); follower != json.end())
-        for (const nlohmann::json& bucket : follower->at("buckets"))
+        for (const nlohmann::json& bucket : follower->at("buckets")) {
+          if (bucket.contains("generation"))
+            info.followed[bucket.at("name")] = {bucket.at("generation"),
+                                                bucket.value("latest_us", WallTime{0})};
           if (bucket.contains("earliest"))
             info.backups.follower_destination = follower->at("destination");
+        }
+      info.awaits_follower = json.value("awaits_follower", false);
       return info;
     });
   }
@@ -173,7 +178,8 @@ class HttpCluster final : public Cluster {
         info.tables = *std::move(tables);
       }
       return BucketState{std::move(info), json.value("bytes", std::uint64_t{0}),
-                         json.value("empty", false)};
+                         json.value("empty", false),
+                         json.value("absent_writers", std::vector<std::string>())};
     });
   }
 
@@ -370,6 +376,10 @@ class HttpCluster final : public Cluster {
                          .sends_timeout = false,
                          .timeout = cluster_request_timeout,
                          .cancelled = interrupted_};
+    // An interrupted command still unlocks its buckets.
+    if ((request.method == "DELETE" && target.starts_with(restores_path)) ||
+        target.find("?step=cancel") != std::string::npos)
+      request.cancelled = nullptr;
     const bool follows = target.starts_with("/v1/backup/changes/");
     if (follows) request.timeout = changes_request_timeout;
     request.headers.emplace_back(backup_format_header, std::to_string(backup_format_max));

@@ -16,6 +16,7 @@ struct FollowedCluster final : MemoryCluster {
   void change(const std::string& key, const std::string& value, WallTime stamp = 0) {
     if (stamp == 0) stamp = environment.true_time();
     highest_stamp = std::max(highest_stamp, stamp);
+    stamps.push_back(stamp);
     put("b", key, value);
     auto& records = buckets["b"].records;
     append_change(history.emplace_back(), {stamp, key, value.empty() ? "" : records[hash64(key)]});
@@ -24,10 +25,18 @@ struct FollowedCluster final : MemoryCluster {
   Result<ClusterInfo> info() override {
     Result<ClusterInfo> found = MemoryCluster::info();
     if (found) found->history_buckets = {"b"};
+    for (const FollowedRange& range : followed)
+      if (found && shows_report)
+        found->followed[range.bucket.name] = {range.bucket.generation,
+                                              range.earliest == 0 ? 0 : range.latest};
     return found;
   }
   Result<ChangePage> changes(const BucketGeneration&, const std::string& since) override {
-    std::size_t next = since == "now" ? history.size() : std::stoul(since);
+    std::size_t next = history.size();
+    if (since.starts_with('@'))
+      while (next > 0 && stamps.at(next - 1) >= std::stoull(since.substr(1))) --next;
+    else if (since != "now")
+      next = std::stoul(since);
     if (next < trimmed) return Error{ErrorCode::stale_epoch, "trimmed"};
     const WallTime now = environment.true_time();
     ChangePage page{std::to_string(history.size()), now, highest_stamp, now + clock_ahead, epoch};
@@ -36,6 +45,8 @@ struct FollowedCluster final : MemoryCluster {
   }
 
   std::vector<std::string> history;
+  std::vector<WallTime> stamps;  ///< Of `history`.
+  bool shows_report = false;
   std::size_t trimmed = 0;
   WallTime highest_stamp = 0;
 };

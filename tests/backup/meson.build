@@ -21,4 +21,5 @@ suites += {'backup': [
     'timeline_test.cpp',
     'typed_buckets_test.cpp',
     'write_once_test.cpp',
+    'unsaved_changes_test.cpp',
   ), [backup]]}

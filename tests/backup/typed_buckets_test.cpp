@@ -48,7 +48,6 @@ TEST_CASE("a restore changes nothing if a target cannot take its bucket's type")
   ErrorCode expected = ErrorCode::invalid_argument;
   SECTION("another type") { world.target.buckets["views"].properties = sets; }
   SECTION("a configured bucket of values") { world.target.buckets["views"].properties = "{}"; }
-  SECTION("values in a bucket that is not configured") { world.target.fill("views", 1, "v"); }
   SECTION("values into a typed bucket") { world.target.buckets["small"].properties = counters; }
   SECTION("feature level 2") {
     world.target.level = 2;
@@ -65,6 +64,20 @@ TEST_CASE("a restore changes nothing if a target cannot take its bucket's type")
     CHECK(world.target.contents() == before);
     CHECK(world.store.names("restores/").empty());
   }
+}
+
+TEST_CASE("only a confirmed restore of the whole bucket replaces one with the defaults") {
+  CounterWorld world;
+  REQUIRE(world.create().has_value());
+  world.target.fill("views", 1, "v");
+  const std::string before = world.target.contents();
+  RestoreOptions by_prefix = replacing();
+  by_prefix.prefix = "key";
+  CHECK(world.restore(by_prefix).error().code == ErrorCode::invalid_argument);
+  CHECK(world.restore().error().code == ErrorCode::exists);
+  CHECK(world.target.contents() == before);
+  REQUIRE(world.restore(replacing()).has_value());
+  CHECK(world.target.contents() == world.source.contents());
 }
 
 TEST_CASE("the untyped buckets of a backup can be restored below feature level 3") {

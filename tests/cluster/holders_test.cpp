@@ -80,6 +80,19 @@ TEST_CASE("two silent nodes can hide a write only if they hold the same arc", "[
   CHECK(unseen_from(state, "b", counter, {"n1", "n7"}) > 2);
 }
 
+TEST_CASE("nodes acknowledge a write alone only if they meet all its quorums", "[holders]") {
+  State state = twelve();
+  BucketProperties primaries;
+  primaries.w = primaries.pw = 3;
+  done(state, SetBucket{"primaries", primaries, BucketContent::nothing});
+  const View view = view_of(state);
+  const auto owners = view.replicas(0, 3).writes;
+  CHECK_FALSE(can_acknowledge_alone(view, "b", {owners[0]}));
+  CHECK(can_acknowledge_alone(view, "b", {owners[0], owners[1]}));
+  CHECK_FALSE(can_acknowledge_alone(view, "primaries", {owners[0], owners[1]}));
+  CHECK(can_acknowledge_alone(view, "primaries", {owners[0], owners[1], owners[2]}));
+}
+
 TEST_CASE("a bucket counts as strict only if it was so since it was empty", "[holders]") {
   State state = twelve();
   BucketProperties strict;

@@ -12,7 +12,7 @@ from backup_fixture import BackupTest, contents, fill, text_of
 from cluster import run_ouro, wait_until
 
 
-class ContinuousBackup(BackupTest):
+class FollowerTest(BackupTest):
     def setUp(self):
         super().setUp()
         self.node, self.flags = self.single_node("n1")
@@ -70,6 +70,8 @@ class ContinuousBackup(BackupTest):
     def await_message(self, messages, text, count=1):
         wait_until(lambda: messages.read_text().count(text) >= count, 60, text, interval=0.2)
 
+
+class ContinuousBackup(FollowerTest):
     def test_every_kind_of_bucket_returns_to_a_time_and_regains_its_missing_keys(self):
         kinds = {"strong": {"conflict": "strong", "shards": 4}, "plain": {}, "docs": {"type": "document"},
                  "views": {"type": "counter"}, "tags": {"type": "set"}}

@@ -72,6 +72,7 @@ other_tests = [
   'key_update',
   'last_backup',
   'continuous_backup',
+  'undo',
   'metrics',
   'notify',
   'online_backup',

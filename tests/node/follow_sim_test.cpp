@@ -6,6 +6,7 @@
 #include "runtime/coroutine.hpp"
 #include "tests/backup/fake_destination.hpp"
 #include "tests/node/command_answer.hpp"
+#include "tests/node/disk_probe.hpp"
 #include "tests/node/restore_faults.hpp"
 #include "tests/node/sim_transport.hpp"
 #include "tests/support/catch.hpp"
@@ -23,6 +24,8 @@ namespace {
 using namespace std::chrono_literals;
 using consistency::RestRequest;
 using consistency::RestResponse;
+
+enum class Trouble : std::uint8_t { none, dead_member, hung_member, full_disk, dead_follower };
 
 /// The strong bucket "bank" has transfers, and the eventual bucket "notes" one write of each key.
 class FollowedRun {
@@ -84,6 +87,56 @@ class FollowedRun {
     await_health();
     REQUIRE(follower.poll().has_value());
     REQUIRE(follower.flush().has_value());
+  }
+
+  /// Drops or truncates a bucket while clients write to it.
+  void destroy_under_load(const std::string& bucket, const std::string& query, Trouble trouble) {
+    const backup::FollowOptions options{.destination = "/log", .base = {1}};
+    backup::Follower follower(*api_, repository_, options);
+    REQUIRE(follower.open().has_value());
+    const SimTransport::Running one = transport_.start(write()), other = transport_.start(write());
+    for (int step = 0; step < 5; ++step) {
+      REQUIRE(follower.poll().has_value());
+      backup::Repository bases(repository_, environment_);
+      if (follower.wanted_base() != 0)
+        REQUIRE(backup::create_backup(*api_, bases, options.base).has_value());
+      skew_clock();
+      environment_.wait(1s);
+    }
+    cause(trouble);
+    const SimTransport::Running removal = transport_.start(remove_bucket(bucket + query));
+    while (!removal->has_value()) {
+      if (trouble != Trouble::dead_follower) REQUIRE(follower.poll().has_value());
+      cluster_.scheduler().run_for(follower.is_awaited() ? 250ms : 2000ms);
+    }
+    stopping_ = true;
+    transport_.await(one);
+    transport_.await(other);
+    CHECK(cluster_.state(cluster_.nodes().front())->restores.empty());  // they fail backups
+    INFO(environment_.notices);
+    // The node waits for four seconds before it gives up and warns.
+    const bool confirmed = removal_time_ < 4s;
+    if (trouble == Trouble::none || trouble == Trouble::dead_member) CHECK(confirmed);
+    if (trouble == Trouble::dead_follower) CHECK_FALSE(confirmed);
+    if (!confirmed) return;
+    const std::map<std::string, long> saved = read_at(bucket, backup::latest_time).values;
+    for (const auto& [key, times] : writes_[bucket])
+      if (times.acknowledged != 0 && !saved.contains(key))
+        must({"GET", fmt::format("/v1/kv/{}/{}", bucket, key)});
+  }
+
+  /// As if the node that runs a drop had failed.
+  void check_abandoned_stop(const std::string& bucket) {
+    const std::string target = "/v1/kv/" + bucket + "/k";
+    await_health();
+    must({"PUT", target, "0"});
+    REQUIRE(cluster_.carry_out(any_node(), cluster::HoldBucket{bucket}, 10s).has_value());
+    cluster_.scheduler().run_for(1s);
+    CHECK(ask({"PUT", target + "?timeout=500", "1"}).status >= 400);
+    CHECK(ask({"DELETE", target + "?timeout=500"}).status >= 400);
+    CHECK(must({"GET", target}).body == "0");
+    CHECK(backup::create_backup(*api_, repository_, {1}).has_value());
+    must({"DELETE", target + "?timeout=15000"});
   }
 
   void overflow_history() {
@@ -163,8 +216,33 @@ class FollowedRun {
     WallTime acknowledged = 0;  // 0: never
   };
 
-  /// Returns the number of keys.
-  std::size_t check_at(const std::string& bucket, WallTime time) {
+  struct Restored {
+    std::map<std::string, long> values;
+    WallTime complete_to = 0;
+  };
+
+  /// The first node stays up, and gets all further commands.
+  void cause(Trouble trouble) {
+    const NodeId victim = cluster_.nodes().at(1 + random_.below(2));
+    asks_first_node_ = trouble != Trouble::none;
+    if (trouble == Trouble::hung_member) cluster_.machine(victim).pause(60s);
+    if (trouble == Trouble::dead_member) cluster_.kill(victim);
+    if (trouble == Trouble::full_disk) DiskProbe{cluster_, victim}.leave_free(50'000);
+    if (trouble == Trouble::dead_member || trouble == Trouble::full_disk)
+      cluster_.scheduler().run_for(8s);
+  }
+
+  Task<void> remove_bucket(std::string target) {
+    RestRequest request("DELETE", "/v1/buckets/" + target);
+    request.timeout = 70s;
+    const Duration began = transport_.elapsed();
+    const RestResponse response = co_await transport_.send(0, std::move(request));
+    removal_time_ = transport_.elapsed() - began;
+    CAPTURE(response.body);
+    CHECK(response.status == 204);
+  }
+
+  Restored read_at(const std::string& bucket, WallTime time) {
     const backup::RestoreOptions options{
         .buckets = {bucket}, .workers = 1, .at = time, .make_scratch = backup::MemoryScratch::make};
     backup::PointInTime point(repository_, options);
@@ -179,9 +257,14 @@ class FollowedRun {
           values.emplace(each.record().key, std::stol(std::string(each.record().values[0].bytes)));
       }
     }
+    return {values, point.points().at(0).complete_to};
+  }
+
+  /// Returns the number of keys.
+  std::size_t check_at(const std::string& bucket, WallTime time) {
+    const auto [values, complete_to] = read_at(bucket, time);
     long total = 0, lost = 0, early = 0;
     for (const auto& [key, value] : values) total += value;
-    const WallTime complete_to = point.points().at(0).complete_to;
     for (const auto& [key, times] : writes_[bucket]) {
       const bool is_due = times.acknowledged != 0 && times.acknowledged + clock_error < complete_to;
       if (is_due && !values.contains(key)) ++lost;
@@ -250,7 +333,7 @@ class FollowedRun {
 
   RestResponse ask(RestRequest request) {
     request.timeout = 70s;
-    return transport_.ask(random_.next(), std::move(request));
+    return transport_.ask(asks_first_node_ ? 0 : random_.next(), std::move(request));
   }
 
   RestResponse must(const RestRequest& request) {
@@ -273,6 +356,8 @@ class FollowedRun {
   backup::Repository repository_{store_, environment_, nullptr, 3600s};
   std::unique_ptr<backup::Cluster> api_;
   bool stopping_ = false;
+  bool asks_first_node_ = false;
+  Duration removal_time_{};
   std::map<NodeId, Duration> skews_;
   std::map<std::string, std::map<std::string, Write>> writes_;  // by bucket and key
 };
@@ -293,6 +378,20 @@ TEST_CASE("tolerated clock errors move no write across a restorable time", "[fol
     run.follow_with_wrong_clocks(seed % 2 == 0 ? 1h : -1h);
     run.check_random_times(1);
   }
+}
+
+TEST_CASE("a drop or a truncation succeeds, and first lets the follower save all", "[follow]") {
+  for (const std::uint64_t seed : Seeds(15, 5)) {
+    INFO("replay with OURO_SIM_SEED=" << seed);
+    FollowedRun(seed).destroy_under_load(seed % 3 == 0 ? "bank" : "notes",
+                                         seed % 3 == 1 ? "?keep=properties" : "",
+                                         static_cast<Trouble>(seed % 5));
+  }
+}
+
+TEST_CASE("a write stop allows reads and backups, and expires", "[follow]") {
+  FollowedRun run(1);
+  for (const char* const bucket : {"bank", "notes"}) run.check_abandoned_stop(bucket);
 }
 
 TEST_CASE("trimming and a forced recovery each leave a gap between intervals", "[follow]") {

@@ -6,6 +6,7 @@
 #include "api/admin/risks_json.hpp"
 #include "api/admin/shard_sizes.hpp"
 #include "api/admin/strong_creation.hpp"
+#include "api/admin/write_stop.hpp"
 #include "api/data/kv_terms.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/restore_id.hpp"
@@ -16,8 +17,6 @@
 #include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/access_rules.hpp"
 #include "cluster/state/edit_basis.hpp"
-#include "cluster/state/follower.hpp"
-#include "runtime/backup_changes.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/admin.hpp"
 
@@ -62,23 +61,14 @@ std::vector<std::string> risks_of(const Services& with, const auto& change) {
                            [&with](NodeId node) { return with.reachable(node); });
 }
 
-/// A bucket's history goes with its keys, so a follower first gets the time to read the end of it.
-Task<void> await_follower(const Call& call) {
-  const Services& with = call.services;
-  const auto state = with.administration.state();
-  if (cluster::followed_bucket(*state, call.name.bucket) != nullptr &&
-      cluster::seconds_since(state->follower->reported_us, with.clock.wall()) <=
-          cluster::follower_lag_max)
-    co_await sleep_until(with.clock, with.clock.now() + 2 * follower_poll_interval);
-}
-
 /// All keys go at one moment; the bucket works on as it did.
 Task<HttpResponse> truncate_bucket(Call call) {
   cluster::CommandBody command = cluster::TruncateBucket{call.name.bucket};
-  const std::vector<std::string> risks = risks_of(call.services, command);
+  std::vector<std::string> risks = risks_of(call.services, command);
   if (auto response = warnings_response(call, risks)) co_return *std::move(response);
-  co_await await_follower(call);
+  const WriteStop stop = co_await stop_writes(call, command);
   const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
+  co_await resume_writes(call, stop, risks);
   if (!applied) co_return problem_with_bucket(applied.error(), call.asked);
   co_return with_warnings(new_response(204, call.asked), risks);
 }
@@ -375,10 +365,12 @@ Task<HttpResponse> delete_bucket(Call call) {
                                call.asked);
   if (*keeps) co_return co_await truncate_bucket(std::move(call));
   cluster::BucketEdit edit{cluster::BucketEdit::Kind::drop, call.name.bucket};
-  const std::vector<std::string> risks = risks_of(call.services, edit);
+  std::vector<std::string> risks = risks_of(call.services, edit);
   if (auto response = warnings_response(call, risks)) co_return *std::move(response);
-  co_await await_follower(call);
+  cluster::CommandBody drop = cluster::DropBucket{call.name.bucket};
+  const WriteStop stop = co_await stop_writes(call, std::move(drop));
   const Status dropped = co_await edit_bucket(call, std::move(edit));
+  co_await resume_writes(call, stop, risks);
   if (!dropped) co_return problem_with_bucket(dropped.error(), call.asked);
   co_return with_warnings(new_response(204, call.asked), risks);
 }

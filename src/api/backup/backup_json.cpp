@@ -80,6 +80,7 @@ std::string backup_info_json(const cluster::State& state, const cluster::View& v
   }
   if (state.last_backup) document["last_backup"] = last_backup_json(*state.last_backup, now);
   if (state.follower) document["follower"] = follower_json(*state.follower, now);
+  if (cluster::awaits_follower(state, now)) document["awaits_follower"] = true;
   for (const auto& [name, bucket] : state.buckets)
     if (!bucket.dropped && bucket.properties.history_seconds != 0 &&
         cluster::converted_through(state, name) == nullptr)
@@ -152,6 +153,7 @@ std::string backup_bucket_json(const cluster::State& state, const std::string& n
     document["tables"] = saved_table_array(tables);
   if (contents.empty) document["empty"] = *contents.empty && !document.contains("tables");
   if (contents.bytes) document["bytes"] = *contents.bytes;
+  if (!contents.absent_writers.empty()) document["absent_writers"] = contents.absent_writers;
   return dump_json(document);
 }
 

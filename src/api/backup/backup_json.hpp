@@ -31,6 +31,7 @@ std::string saved_tables_json(const std::vector<cluster::SharedTable>& tables);
 struct BucketContents {
   std::optional<bool> empty{};
   std::optional<std::uint64_t> bytes{};
+  std::vector<std::string> absent_writers{};
 };
 /// "properties" has only what a PUT can set.
 std::string backup_bucket_json(const cluster::State& state, const std::string& name,

@@ -1,8 +1,8 @@
 // /v1/backup: what `ouro backup` reads and writes.
 #include "api/admin/cluster_problem.hpp"
+#include "api/admin/restore_conflicts.hpp"
 #include "api/backup/backup_json.hpp"
 #include "api/backup/record_transfer.hpp"
-#include "api/backup/restore_conflicts.hpp"
 #include "api/backup/schema_record.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/request_recorder.hpp"
@@ -331,6 +331,8 @@ Task<HttpResponse> get_backup_bucket(Call call) {
                               "the bucket changed during the request; try again", true};
     co_return problem_response(problem_of(changed), call.asked);
   }
+  contents.absent_writers = absent_writers(*state, *with.metadata.view(), range.bucket,
+                                           [&with](NodeId node) { return with.reachable(node); });
   co_return json_response(call.asked,
                           backup_bucket_json(*state, range.bucket, range.generation, contents));
 }

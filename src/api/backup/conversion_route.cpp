@@ -1,9 +1,9 @@
 // POST /v1/backup/conversions/{bucket}: the steps of `ouro bucket convert`. Each can be repeated.
 #include "api/admin/cluster_problem.hpp"
 #include "api/admin/metadata_change.hpp"
+#include "api/admin/restore_conflicts.hpp"
 #include "api/backup/conversion_json.hpp"
 #include "api/backup/fenced_requests.hpp"
-#include "api/backup/restore_conflicts.hpp"
 #include "api/http/restore_id.hpp"
 #include "api/http/routes.hpp"
 #include "api/monitoring/documents/node_documents.hpp"

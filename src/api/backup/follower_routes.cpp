@@ -7,6 +7,8 @@
 #include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
 #include "base/text.hpp"
+#include "cluster/state/follower.hpp"
+#include "kv/model/failure.hpp"
 #include "runtime/backup_changes.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -42,6 +44,11 @@ Checked<kv::RangeRead> read_changes_query(const Call& call) {
   }
   if (auto problem = problem_with_transfer(call.services, read)) return *std::move(problem);
   if (bucket.history_seconds == 0) return changes_are_lost("the bucket does not set history");
+  // A follower finishes the generation that a restore replaces, and begins the next one afterwards.
+  if (auto locked = kv::check_restore(*view, {read.bucket, ""});
+      locked &&
+      cluster::followed_bucket(*call.services.administration.state(), read.bucket) == nullptr)
+    return problem_of(*locked);
   return read;
 }
 
@@ -94,6 +101,8 @@ Task<Checked<ChangePage>> read_change_page(const Services& with, const kv::Range
   const bool is_strong = is_strong_bucket(with, read.bucket);
   kv::Watch watch{read.bucket, "", read.cursor, with.clock.now() + change_open_time};
   watch.brief = watch.values = watch.marks = watch.records = true;
+  if (is_strong && read.cursor.starts_with('@'))
+    watch.since_time = parse_integer<WallTime>(read.cursor.substr(1));
   ChangePage page;
   page.time = with.clock.wall();
   if (!is_strong) page.clock = page.time;

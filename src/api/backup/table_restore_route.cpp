@@ -3,8 +3,8 @@
 // Global indexes come last, because a table may have items that they skip and would refuse as new
 // writes. So does the TTL, because the restore compares the items with the backup's.
 // A new stream begins then too, so that its readers do not take the items for changes.
+#include "api/admin/restore_conflicts.hpp"
 #include "api/backup/backup_json.hpp"
-#include "api/backup/restore_conflicts.hpp"
 #include "api/dynamodb/context.hpp"
 #include "api/dynamodb/tables/table_catalog.hpp"
 #include "api/dynamodb/tables/table_lifecycle.hpp"

@@ -88,6 +88,7 @@ class ShardChanges final : public ChangeSource {
 
 Task<OpenedChanges> shard_changes(const Services& services, kv::Watch watch) {
   strong::Target target{std::move(watch.bucket), watch.deadline};
+  target.restoring = watch.records;
   if (watch.since.empty()) watch.since = "now";
   strong::Watch wanted{.prefix = std::move(watch.prefix),
                        .since = std::move(watch.since),

@@ -16,6 +16,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration follow_check_interval = 100ms;
+constexpr Duration awaited_poll_pause = 250ms;
 constexpr Duration follow_retry_min = 2s;
 constexpr Duration follow_retry_max = 1min;
 /// After a backup that some bucket could not use, as when its region was unreachable.
@@ -110,7 +111,9 @@ class FollowRun {
       if (!more) return more.error();
       pause_ = follow_retry_min;
       request_base(follower);
-      if (!*more) environment_.wait(std::max(Duration(), next - environment_.elapsed()));
+      const Duration rest =
+          follower.is_awaited() ? awaited_poll_pause : next - environment_.elapsed();
+      if (!*more) environment_.wait(std::max(Duration(), rest));
     }
     return follower.flush();
   }

@@ -96,6 +96,7 @@ Result<bool> Follower::poll() {
   if (const Status checked = check_destination(); !checked) return checked.error();
   Result<bool> more = read_buckets();
   if (!more) return more;
+  urgent_ = urgent_ || info_.awaits_follower;
   if (urgent_) report_at_ = {};
   if (std::exchange(urgent_, false) || environment_.elapsed() >= flush_at_)
     if (const Status written = flush(); !written) return written.error();

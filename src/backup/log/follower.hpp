@@ -51,6 +51,8 @@ class Follower {
   std::uint64_t wanted_base() const;
   /// As of the last open() or poll().
   const RecordedBackups& recorded() const { return info_.backups; }
+  /// Whether clients wait for the next polls. As of the last one.
+  bool is_awaited() const { return info_.awaits_follower && cluster_warning_.empty(); }
 
  private:
   /// What need not outlast this object.

@@ -32,7 +32,7 @@ bool has_typed_bucket(const std::vector<BucketBackup>& buckets) {
 }
 
 Status check_bucket_type(const BucketInfo& source, const BucketState& target,
-                         const ClusterInfo& cluster) {
+                         const ClusterInfo& cluster, bool replaces) {
   const std::string saved = bucket_type(source), present = bucket_type(target.info);
   const Feature needed = holds_tables(source) ? Feature::dynamodb : Feature::bucket_types;
   if (saved != "value" && !supports(cluster.feature_level, needed))
@@ -41,13 +41,26 @@ Status check_bucket_type(const BucketInfo& source, const BucketState& target,
                              "was changed. Finish the upgrade, or select other buckets with "
                              "--bucket",
                              source.name, saved, cluster.feature_level)};
-  const bool exists = target.info.configured || !target.empty;
+  const bool exists = target.info.configured || (!target.empty && !replaces);
   if (saved == present || !exists) return {};
   return Error{ErrorCode::invalid_argument,
                fmt::format("bucket {} has type={}, but type={} in the backup; nothing was changed. "
                            "Restore it under another name with --as, or drop it first if you no "
                            "longer need any of its keys",
                            target.info.name, present, saved)};
+}
+
+bool has_lost_definition(const BucketInfo& source, const BucketInfo& target) {
+  return source.configured && !target.configured &&
+         (source.properties != target.properties || !source.indexes.empty());
+}
+
+std::string lost_definition_text(const std::string& bucket, const RestoreOptions& options) {
+  return "bucket " + bucket +
+         " has the defaults instead of its properties and indexes, as after a drop and another "
+         "write. A restore of the whole bucket brings them back, and deletes the keys written "
+         "since" +
+         (options.whole_restore_command ? ": " + options.whole_restore_command(bucket) : "");
 }
 
 }  // namespace ouro::backup

@@ -23,8 +23,14 @@ std::string_view stored_prefix(const BucketInfo& bucket, const RestoreOptions& o
 bool has_typed_bucket(const std::vector<BucketBackup>& buckets);
 
 /// Whether the records of `source` mean the same in `target`. Errors: unsupported for a typed
-/// bucket below feature level 3; invalid_argument if `target` exists with another type.
+/// bucket below feature level 3; invalid_argument if `target` exists with another type, unless
+/// the restore `replaces` it and it has only the defaults, as after a drop and another write.
 Status check_bucket_type(const BucketInfo& source, const BucketState& target,
-                         const ClusterInfo& cluster);
+                         const ClusterInfo& cluster, bool replaces = false);
+
+/// Whether `target` has the defaults in place of the properties and indexes of `source`.
+bool has_lost_definition(const BucketInfo& source, const BucketInfo& target);
+/// Says that, and how to get them back.
+std::string lost_definition_text(const std::string& bucket, const RestoreOptions& options);
 
 }  // namespace ouro::backup

@@ -6,6 +6,7 @@
 #include "backup/operations/restore_indexes.hpp"
 #include "backup/operations/restore_plan.hpp"
 #include "backup/operations/restore_target.hpp"
+#include "backup/operations/unsaved_changes.hpp"
 #include "base/feature.hpp"
 #include "base/hash.hpp"
 
@@ -73,7 +74,7 @@ class ConvertRun {
   }
 
   Result<ConversionState> send(const ConversionRequest& request) {
-    if (environment_.interrupted()) return interruption();
+    if (environment_.interrupted() && request.step != "cancel") return interruption();
     return with_retries(environment_, [&] { return cluster_.convert(request); });
   }
 
@@ -214,13 +215,28 @@ class ConvertRun {
     return {};
   }
 
+  /// The keys outlast a conversion, so a follower that lags does not stop it.
+  Status await_follower() {
+    const UnsavedChanges changes{cluster_, environment_, info_, 2 * follower_poll_interval};
+    const auto unsaved = changes.await({{state_.bucket}}, true);
+    if (!unsaved) return unsaved.error();
+    if (!unsaved->empty())
+      environment_.notify("warning: the follower has not confirmed the last changes of bucket " +
+                          options_.bucket +
+                          ", so the times just before the conversion may not be restorable");
+    return {};
+  }
+
   /// Succeeds with a complete staging bucket, or with obstacles in the report.
   Status stage() {
     Status status = advance("stage");
     if (status) status = advance("drain");
     if (status) report_.obstacles = cluster_obstacles(state_, 0, 0);
     if (!status || !report_.obstacles.empty()) return status;
-    status = copy("copying", {state_.bucket, options_.workers, true}, state_.staging, state_.parts);
+    status = await_follower();
+    if (status)
+      status =
+          copy("copying", {state_.bucket, options_.workers, true}, state_.staging, state_.parts);
     if (!status || !report_.obstacles.empty()) return status;
     status = advance("plan", options_.changes);
     if (status) report_.obstacles = cluster_obstacles(state_, report_.bytes, 1);

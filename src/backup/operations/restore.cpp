@@ -33,7 +33,7 @@ class RestoreRun {
         repository_(repository),
         environment_(repository.environment()),
         options_(options),
-        guard_(cluster, environment_) {}
+        guard_(cluster, repository) {}
 
   Result<RestoreReport> run() {
     const Result<std::vector<std::string>> ids = existing_backups(repository_);
@@ -190,7 +190,8 @@ class RestoreRun {
     std::vector<std::string> occupied;
     for (std::size_t i = 0; i < states.size(); ++i) {
       const BucketState& state = states[i];
-      const Status typed = check_bucket_type(manifest_.buckets[i].info, state, info_);
+      const Status typed = check_bucket_type(manifest_.buckets[i].info, state, info_,
+                                             options_.prefix.empty() && options_.rename.empty());
       if (!typed) return typed.error();
       const Status placed =
           is_kept(state) ? Status() : check_regions(manifest_.buckets[i].info, info_);
@@ -265,8 +266,10 @@ class RestoreRun {
     if (status) status = check_writes(first->states);
     const auto shards = status ? fit_setups(cluster_, environment_, first->setups) : status.error();
     if (!shards) return shards.error();
-    status = raise_era(cluster_, environment_,
-                       era_to_exceed(manifest_, options_.buckets.empty(), info_));
+    status = guard_.await_follower(info_, *first, options_);
+    if (status)
+      status = raise_era(cluster_, environment_,
+                         era_to_exceed(manifest_, options_.buckets.empty(), info_));
     if (status) status = guard_.lock(info_, manifest_.buckets, options_);
     if (!status) return status.error();
     if (!guard_.is_locked() || first->occupied.size() == first->states.size()) return first;
@@ -282,11 +285,16 @@ class RestoreRun {
     const Result<RestorePlan> planned = plan_and_lock();
     if (!planned) return planned.error();
     Status status = check_removals(cluster_, repository_, info_, options_, *planned);
+    if (status) status = guard_.await_follower(info_, *planned, options_);
+    if (status && environment_.interrupted()) status = interruption();
     // From here on, prune keeps the backup, and a repeated restore knows which one it was.
     if (status) status = save_journal();
     if (!status) return status;
     for (std::size_t i = 0; i < planned->states.size(); ++i) {
       const BucketState& state = planned->states[i];
+      if (is_kept(state) && options_.rename.empty() &&
+          has_lost_definition(manifest_.buckets[i].info, state.info))
+        environment_.notify("warning: " + lost_definition_text(state.info.name, options_));
       if (!is_kept(state)) {
         changed_ = changed_ || planned->setups[i].steps != Preparation();
         status = guard_.prepare(planned->setups[i], state);

@@ -36,6 +36,10 @@ struct RestoreOptions {
   /// base.
   std::optional<WallTime> at{};
   std::function<Result<std::unique_ptr<Scratch>>()> make_scratch{};  ///< Required with `at`.
+  bool discard_unsaved = false;     ///< Replace keys whose changes the follower has not saved.
+  bool ignore_unreachable = false;  ///< Restore by prefix although unreachable nodes may undo it.
+  /// For messages: the command that restores a bucket as a whole from this source. May be null.
+  std::function<std::string(const std::string&)> whole_restore_command{};
 };
 
 /// The time to which a bucket was restored.

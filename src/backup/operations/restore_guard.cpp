@@ -1,6 +1,9 @@
 #include "backup/operations/restore_guard.hpp"
 
 #include "backup/operations/bucket_types.hpp"
+#include "backup/operations/catalog.hpp"
+#include "backup/operations/restore_target.hpp"
+#include "backup/operations/unsaved_changes.hpp"
 #include "base/feature.hpp"
 
 #include <fmt/format.h>
@@ -44,7 +47,54 @@ Status RestoreGuard::lock(const ClusterInfo& info, std::span<const BucketBackup>
       rest = rest.subspan(part.size());
     }
   }
+  return check_absent_writers(buckets, options);
+}
+
+// Unreachable nodes do not know of the locks. A new generation ends their writes, but a restore by
+// prefix keeps the generation.
+Status RestoreGuard::check_absent_writers(std::span<const BucketBackup> buckets,
+                                          const RestoreOptions& options) {
+  const Result<ClusterInfo> now = with_retries(environment_, [&] { return cluster_.info(); });
+  if (!now) return now.error();
+  if (now->unreachable.empty()) return {};
+  const auto states = read_targets(cluster_, environment_, {buckets.begin(), buckets.end()},
+                                   {options.workers, false});
+  if (!states) return states.error();
+  std::set<std::string> nodes;
+  for (const BucketState& state : *states)
+    nodes.insert(state.absent_writers.begin(), state.absent_writers.end());
+  if (nodes.empty()) return {};
+  const std::string risk = fmt::format(
+      "unreachable nodes ({}) can acknowledge writes of the selected keys among themselves. When "
+      "they return, those writes {}",
+      fmt::join(nodes, ", "),
+      whole_ ? "are discarded if their bucket was replaced" : "can undo the restore");
+  if (!whole_ && !options.ignore_unreachable)
+    return Error{ErrorCode::busy, risk +
+                                      "; nothing was changed. Reconnect them, declare them lost, "
+                                      "or pass --ignore-unreachable"};
+  environment_.notify("warning: " + risk);
   return {};
+}
+
+Status RestoreGuard::await_follower(const ClusterInfo& info, const RestorePlan& plan,
+                                    const RestoreOptions& options) {
+  // A follower of release 0.6.0 does not hurry, and by default writes every ten seconds.
+  constexpr Duration patience = std::chrono::seconds(12);
+  if (options.discard_unsaved) return {};
+  std::vector<UnsavedChanges::Selection> replaced;
+  for (const BucketState& state : plan.states)
+    if (std::ranges::binary_search(plan.occupied, state.info.name))
+      replaced.push_back({state.info, std::string(stored_prefix(state.info, options))});
+  const UnsavedChanges changes{cluster_, environment_, info,
+                               patience, &repository_, options.workers};
+  const auto unsaved = changes.await(std::move(replaced), is_locked());
+  if (!unsaved) return unsaved.error();
+  if (unsaved->empty()) return {};
+  return Error{ErrorCode::exists, "the follower has not saved all changes of bucket " +
+                                      some_names(*unsaved) +
+                                      ", so this restore could not be undone; nothing was changed. "
+                                      "Let ouro backup follow catch up, or pass --discard-unsaved"};
 }
 
 // Also after an interruption, which must not leave unchanged buckets locked.

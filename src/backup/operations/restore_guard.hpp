@@ -18,12 +18,17 @@ namespace ouro::backup {
 /// borrows its arguments.
 class RestoreGuard {
  public:
-  RestoreGuard(Cluster& cluster, Environment& environment)
-      : cluster_(cluster), environment_(environment) {}
+  RestoreGuard(Cluster& cluster, Repository& repository)
+      : cluster_(cluster), repository_(repository), environment_(repository.environment()) {}
 
   /// Locks the selected keys of `buckets`, and takes over the locks of an interrupted run.
+  /// Error busy if unreachable nodes could undo a restore by prefix.
   Status lock(const ClusterInfo& info, std::span<const BucketBackup> buckets,
               const RestoreOptions& options);
+  /// Waits briefly until the follower has saved the keys that `plan` replaces. Call it before and
+  /// after lock(). Error exists.
+  Status await_follower(const ClusterInfo& info, const RestorePlan& plan,
+                        const RestoreOptions& options);
   /// Whether some keys are, or may be, locked by this run.
   bool is_locked() const { return id_ != 0; }
   /// For RecordBatch::lock.
@@ -45,11 +50,13 @@ class RestoreGuard {
  private:
   template <class Attempt>
   Status retried(const Attempt& attempt);
+  Status check_absent_writers(std::span<const BucketBackup> buckets, const RestoreOptions& options);
   Status confirm_lock(const BucketInfo& bucket);
   /// False also if the cluster cannot be asked.
   bool has_lost_locks() const;
 
   Cluster& cluster_;
+  Repository& repository_;
   Environment& environment_;
   std::uint64_t id_ = 0;
   bool whole_ = false;  // the locks cover whole buckets

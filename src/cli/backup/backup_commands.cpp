@@ -3,6 +3,8 @@
 #include "backup/http_cluster.hpp"
 #include "backup/log/follow.hpp"
 #include "backup/operations/restore_missing.hpp"
+#include "base/shell_operands.hpp"
+#include "base/shell_words.hpp"
 #include "cli/backup/backup_report.hpp"
 #include "cli/backup/destination.hpp"
 #include "cli/backup/last_backup.hpp"
@@ -29,6 +31,7 @@
 #include <type_traits>
 
 #include <filesystem>
+#include <set>
 
 namespace ouro::cli {
 namespace {
@@ -304,6 +307,32 @@ void add_backup_follow(CLI::App& group, Chosen& chosen) {
   on_chosen(command, chosen, [arguments] { return run_backup_follow(*arguments); });
 }
 
+/// RestoreOptions::whole_restore_command for the parsed `command`, which the result outlives.
+std::function<std::string(const std::string&)> whole_restore_command(const CLI::App& command) {
+  const std::set<std::string> replaced{"--only-missing", "--bucket", "--prefix", "--table",
+                                       "--yes"};
+  std::vector<std::string> operands, flags{"--yes"};
+  for (const CLI::Option* const option : command.get_options()) {
+    if (option->count() == 0 || replaced.contains(option->get_name())) continue;
+    const std::string& value = option->results().back();
+    if (option->get_positional())
+      operands.push_back(value);
+    else
+      flags.push_back(option->get_name() + (option->get_expected() == 0 ? "" : "=" + value));
+  }
+  return [operands, flags](const std::string& bucket) {
+    return shell_command(
+        with_operands({"ouro", "backup", "restore", "--bucket=" + bucket}, operands, flags));
+  };
+}
+
+void add_restore_safeguards(CLI::App& command, backup::RestoreOptions& options) {
+  command.add_flag("--discard-unsaved", options.discard_unsaved,
+                   "Replace keys even if the follower has not saved their last changes");
+  command.add_flag("--ignore-unreachable", options.ignore_unreachable,
+                   "Restore a prefix even if writes on unreachable nodes can undo that");
+}
+
 void add_backup_restore(CLI::App& group, Chosen& chosen) {
   const auto arguments = std::make_shared<BackupArguments>();
   CLI::App& command = add_backup_command(group, *arguments, "restore",
@@ -355,8 +384,12 @@ void add_backup_restore(CLI::App& group, Chosen& chosen) {
       .add_flag("--only-missing", arguments->only_missing,
                 "Write only the keys that do not exist, and delete nothing")
       ->excludes("--users");
+  add_restore_safeguards(command, options);
   add_node(command, arguments->reach);
-  on_chosen(command, chosen, [arguments] { return run_backup_restore(*arguments); });
+  command.callback([&command, &chosen, arguments] {
+    arguments->restore.whole_restore_command = whole_restore_command(command);
+    chosen.action = [arguments] { return run_backup_restore(*arguments); };
+  });
 }
 
 void add_backup_list(CLI::App& group, Chosen& chosen) {

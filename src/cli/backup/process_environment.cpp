@@ -66,6 +66,12 @@ WallTime ProcessEnvironment::wall() const {
   return static_cast<WallTime>(read_system_clock(CLOCK_REALTIME) / std::chrono::microseconds(1));
 }
 
+bool ProcessEnvironment::was_interrupted() {
+  if (!interrupted_) return false;
+  static const auto noticed = std::chrono::steady_clock::now();
+  return std::chrono::steady_clock::now() >= noticed + std::chrono::milliseconds(400);
+}
+
 void ProcessEnvironment::wait(Duration time) {
   constexpr Duration step = std::chrono::milliseconds(100);
   for (; time > Duration() && !interrupted_; time -= step)

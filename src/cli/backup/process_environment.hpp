@@ -24,7 +24,9 @@ class ProcessEnvironment final : public backup::Environment {
   WallTime wall() const override;
   void wait(Duration time) override;
   bool interrupted() override { return interrupted_; }
-  static bool was_interrupted() { return interrupted_; }
+  /// True a moment after interrupted(). A request that locks a bucket can finish in between, so
+  /// that the unlocking does not overtake it.
+  static bool was_interrupted();
   void notify(const std::string& message) override;
   void progress(const char* phase, std::uint64_t done, std::uint64_t total) override;
 

@@ -1,4 +1,5 @@
 // Properties of buckets.
+#include "base/feature.hpp"
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/families.hpp"
 #include "cluster/state/layouts.hpp"
@@ -344,11 +345,15 @@ Result<Applied> carry_out(State& state, const HoldBucket& hold, const Origin&) {
     state.held.erase(held);
     return untold(state, "bucket " + hold.name + " accepts writes again");
   }
-  if (const Status plain = check_not_strong(state, hold.name); !plain) return plain.error();
+  // A bucket with a history is also suspended before a drop, whatever its kind and state.
+  const bool any_state = supports(state.feature_level, Feature::write_stops) &&
+                         bucket(state, hold.name).history_seconds != 0;
+  if (const Status plain = check_not_strong(state, hold.name); !plain && !any_state)
+    return plain.error();
   const auto at = state.buckets.find(hold.name);
   const bool configured = at != state.buckets.end() && !at->second.dropped;
   const std::string changing = configured ? hold.name : std::string();
-  if (is_changing(state, changing)) return being_changed(changing);
+  if (is_changing(state, changing) && !any_state) return being_changed(changing);
   if (held != state.held.end() || state.held.size() >= StateLimits::held) return being_configured();
 
   state.held[hold.name] = begin(state);

@@ -26,6 +26,19 @@ inline std::chrono::seconds seconds_since(std::uint64_t time_us, std::uint64_t n
   return std::chrono::seconds((now_us - std::min(now_us, time_us)) / 1'000'000);
 }
 
+/// Whether a drop, a truncation or a replacement may be waiting for the follower's next report.
+inline bool awaits_follower(const State& state, std::uint64_t now_us) {
+  // A restore waits only at its start, and can hold its locks for hours.
+  constexpr std::chrono::seconds restore_start{30};
+  const auto is_followed = [&state](const auto& entry) {
+    return followed_bucket(state, entry.first) != nullptr;
+  };
+  return std::ranges::any_of(state.held, is_followed) ||
+         (!state.restores.empty() &&
+          seconds_since(state.restores.back().wall_us, now_us) < restore_start &&
+          std::any_of(state.restore_locks.begin(), state.restore_locks.end(), is_followed));
+}
+
 /// The slowest bucket's newest restorable time, or the time of the report if that is earlier.
 inline std::uint64_t followed_until(const FollowerRecord& follower) {
   std::uint64_t oldest = follower.reported_us;

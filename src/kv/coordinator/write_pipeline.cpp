@@ -326,8 +326,15 @@ bool WritePipeline::is_delayed(const writing::PendingWrite& write) const {
 }
 
 Task<void> WritePipeline::plan_at(WritePtr write, Epoch epoch, Failure otherwise) {
-  Task<bool> reached = reach_epoch(with_.metadata, with_.loop.clock(), epoch, write->deadline);
-  if (co_await std::move(reached))
+  // The wait for a follower before a drop can outlast the patience of reach_epoch().
+  const cluster::BucketProperties* const bucket = write->placed.bucket;
+  const bool stopped =
+      bucket != nullptr && !cluster::takes_values(*bucket) && bucket->history_seconds != 0;
+  bool reached = false;
+  do {
+    reached = co_await reach_epoch(with_.metadata, with_.loop.clock(), epoch, write->deadline);
+  } while (!reached && stopped && with_.loop.clock().now() < write->deadline);
+  if (reached)
     plan(write, write->from_peer && !write->repeats);
   else
     write->finish(std::move(otherwise));
@@ -405,7 +412,9 @@ void WritePipeline::stand_in_or_fail(const WritePtr& write, const Failure& failu
 
 /// A client's write that is only stale starts again at the next epoch, and so does a repeat.
 void WritePipeline::fail(const WritePtr& write, const Failure& failure) {
-  const bool for_origin = write->from_peer && !write->repeats;
+  // The origin of a write to a suspended bucket knows that it has resumed, and awaits no epoch.
+  const bool for_origin =
+      write->from_peer && !write->repeats && cluster::takes_values(*write->placed.bucket);
   if (for_origin || !writing::is_stale(failure)) return write->finish(failure);
   with_.nursery.spawn(plan_at(write, write->placed.view->epoch() + 1, failure));
 }

@@ -128,7 +128,9 @@ engine::Durability on_disk(cluster::Durability durability) {
 
 std::optional<Failure> check_sizes(const WriteOrder& order,
                                    const cluster::BucketProperties& bucket) {
-  if (!order.removes && !cluster::takes_values(bucket)) return name_is_closed();
+  // A delete adds no key, but a follower must save it too.
+  if (!cluster::takes_values(bucket) && (!order.removes || bucket.history_seconds != 0))
+    return name_is_closed();
   if (order.is_record) return check_size("the record", order.value.size(), record_size_max);
   const std::uint64_t value_max = order.terms.restored_expiry
                                       ? value_size_max

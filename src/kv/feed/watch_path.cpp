@@ -33,7 +33,8 @@ Task<Outcome<std::unique_ptr<Feed>>> WatchPath::watch(Watch request) {
   if (view->strong(request.bucket) != nullptr) co_return strong_bucket(request.bucket);
   const cluster::BucketProperties& bucket = view->bucket(request.bucket);
   // The bucket may be watched again once its properties are restored.
-  if (auto locked = check_restore(*view, {request.bucket, request.prefix}))
+  if (auto locked = check_restore(*view, {request.bucket, request.prefix});
+      locked && !request.records)
     co_return *std::move(locked);
   if (!bucket.watch) co_return not_watched(request.bucket);
   // A client moves between nodes, and those of earlier releases would leave the values out.

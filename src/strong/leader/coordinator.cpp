@@ -1,6 +1,7 @@
 #include "strong/leader/coordinator.hpp"
 
 #include "base/check.hpp"
+#include "cluster/state/names.hpp"
 #include "cluster/state/view.hpp"
 #include "strong/entry_size.hpp"
 #include "strong/model/commit.hpp"
@@ -24,6 +25,13 @@ Failure too_much_replaced() {
   return {FailureCode::txn_too_large, "the transaction replaces or deletes more than " +
                                           std::to_string(replaced_size_max) +
                                           " bytes in one shard, which keeps old values; split it"};
+}
+
+/// The sender retries after no_leader, so a write waits for a suspension to end.
+std::optional<Failure> check_open(const TermContext& term, const TxnCall& call, bool writes) {
+  if (writes && !cluster::takes_values(term.host.properties()))
+    return Failure{FailureCode::no_leader, "the bucket is being dropped; nothing was done"};
+  return term.restore_gate().admit(call);
 }
 
 }  // namespace
@@ -278,7 +286,7 @@ void Coordinator::fail(Attempt attempt, const Failure& failure) {
 void Coordinator::decide(Attempt attempt) {
   // The keys may have been locked while a client's attempt waited.
   if (!attempt.done && attempt.claims.tasks.empty())
-    if (auto locked = term_.restore_gate().admit(attempt.request))
+    if (auto locked = check_open(term_, attempt.request, attempt.plan.traits.writes))
       return fail(std::move(attempt), *locked);
   if (attempt.plan.traits.writes) attempt.reads[0].revision = term_.journal.next_revision();
   const cluster::BucketProperties& bucket = term_.host.properties();

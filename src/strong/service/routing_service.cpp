@@ -177,7 +177,7 @@ class RoutingService final : public LoopService {
   Task<Outcome<std::unique_ptr<Feed>>> watch(Target target, Watch watch) override {
     Outcome<BucketRoute> route = client_.route(target.bucket);
     if (!route) return failed<std::unique_ptr<Feed>>(route.error());
-    if (auto failure = route->check_restore(watch.prefix))
+    if (auto failure = route->check_restore(watch.prefix); failure && !target.restoring)
       return failed<std::unique_ptr<Feed>>(std::move(*failure));
     return open_feed(subscriptions_, std::move(*route), std::move(watch), target.deadline);
   }

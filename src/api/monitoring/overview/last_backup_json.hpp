@@ -27,11 +27,14 @@ inline Json last_backup_json(const cluster::BackupRecord& backup, WallTime now) 
 inline Json follower_json(const cluster::FollowerRecord& follower, WallTime now) {
   Json buckets = Json::array();
   for (const auto& [name, bucket] : follower.buckets) {
-    Json& item = buckets.emplace_back(Json{
-        {"name", name}, {"lag_seconds", cluster::seconds_since(bucket.latest_us, now).count()}});
+    Json& item = buckets.emplace_back(
+        Json{{"name", name},
+             {"generation", bucket.generation},
+             {"lag_seconds", cluster::seconds_since(bucket.latest_us, now).count()}});
     if (bucket.earliest_us == 0) continue;
     item["earliest"] = rfc3339(bucket.earliest_us);
     item["latest"] = rfc3339(bucket.latest_us);
+    item["latest_us"] = bucket.latest_us;
   }
   return {{"destination", follower.destination},
           {"reported", rfc3339(follower.reported_us)},

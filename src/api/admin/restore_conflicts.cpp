@@ -1,7 +1,8 @@
-#include "api/backup/restore_conflicts.hpp"
+#include "api/admin/restore_conflicts.hpp"
 
 #include "api/admin/cluster_problem.hpp"
 #include "cluster/planning/unseen_keys.hpp"
+#include "cluster/state/holder_sets.hpp"
 
 #include <algorithm>
 #include <set>
@@ -47,6 +48,17 @@ std::vector<std::string> absent_holders(const cluster::State& state, const std::
   for (const auto& [id, member] : state.members)
     if (replicas.contains(id) && !member.lost && !present(id)) names.push_back(member.name);
   return names;
+}
+
+std::vector<std::string> absent_writers(const cluster::State& state, const cluster::View& view,
+                                        const std::string& bucket,
+                                        const std::function<bool(NodeId)>& present) {
+  std::set<NodeId> absent;
+  for (const auto& [id, member] : state.members)
+    if (!member.lost && !present(id)) absent.insert(id);
+  if (state.strong.contains(bucket) || !cluster::can_acknowledge_alone(view, bucket, absent))
+    return {};
+  return absent_holders(state, bucket, present);
 }
 
 std::optional<Problem> problem_with_drain(const cluster::State& state, const std::string& bucket,

@@ -6,6 +6,7 @@
 
 #include "api/http/problem.hpp"
 #include "cluster/state/state.hpp"
+#include "cluster/state/view.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -27,6 +28,11 @@ std::optional<Problem> problem_with_restore_lock(const cluster::State& state, st
 
 /// The names of the nodes that may hold or accept writes of the bucket, and are not `present`.
 std::vector<std::string> absent_holders(const cluster::State& state, const std::string& bucket,
+                                        const std::function<bool(NodeId)>& present);
+
+/// Those of an eventual bucket if they could acknowledge a write among themselves; otherwise none.
+std::vector<std::string> absent_writers(const cluster::State& state, const cluster::View& view,
+                                        const std::string& bucket,
                                         const std::function<bool(NodeId)>& present);
 
 /// A retryable problem, unless every such node has `drained` its writes after a lock.

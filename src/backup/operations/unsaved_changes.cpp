@@ -1,0 +1,138 @@
+#include "backup/operations/unsaved_changes.hpp"
+
+#include "backup/log/log_catalog.hpp"
+#include "backup/operations/parallel.hpp"
+#include "runtime/follower_wait.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+namespace ouro::backup {
+namespace {
+
+constexpr Duration unsaved_poll_interval = std::chrono::milliseconds(100);
+
+struct UnsavedBucket : UnsavedChanges::Selection {
+  WallTime end = 0;                    // no selected change has a higher stamp
+  std::optional<FollowerWait> wait{};  // set with `end`
+  bool saved = false;
+};
+
+/// 0 if this generation has no restorable time.
+WallTime reported_latest(const ClusterInfo& info, const BucketInfo& bucket) {
+  const auto found = info.followed.find(bucket.name);
+  const bool is_current =
+      found != info.followed.end() && found->second.generation == bucket.generation;
+  return is_current ? found->second.latest : 0;
+}
+
+/// What an interrupted restore has written into a replaced bucket is in a backup already.
+bool needs_saving(const ClusterInfo& info, const BucketInfo& bucket) {
+  const auto has_locked = [&bucket](const RestoreInfo& restore) {
+    return std::ranges::count(restore.buckets, bucket.name) > 0;
+  };
+  return info.followed.contains(bucket.name) &&
+         std::ranges::binary_search(info.history_buckets, bucket.name) &&
+         (reported_latest(info, bucket) != 0 || std::ranges::none_of(info.restores, has_locked));
+}
+
+/// The head of a cluster's log, with only the buckets that are restorable up to their cursors.
+Result<LogObject> read_growing_log(Repository& repository, std::uint64_t founding) {
+  const Result<std::vector<std::string>> bases = repository.backup_ids();
+  Result<LogInventory> logs = bases ? repository.list_logs() : bases.error();
+  if (!logs) return logs.error();
+  const std::vector<std::uint64_t>& present = (*logs)[founding];
+  Result<LogObject> head = read_log_head(repository, founding, present);
+  // The follower may have another key.
+  if (!head) return is_unusable(head.error()) ? LogObject() : head;
+  std::erase_if(head->buckets, [&](const auto& entry) {
+    return std::ranges::none_of(entry.second.intervals, [&](const LogInterval& each) {
+      const auto objects = std::ranges::upper_bound(present, each.last) -
+                           std::ranges::lower_bound(present, each.first);
+      return each.open && each.to == entry.second.reached &&
+             std::ranges::count(*bases, each.base) > 0 &&
+             std::cmp_equal(objects, each.last + 1 - each.first);
+    });
+  });
+  return head;
+}
+
+/// Whether the cluster confirms in time that no selected key has changed after the end of `log`.
+bool is_logged(const UnsavedChanges& with, const UnsavedBucket& each, const BucketLog& log) {
+  // The cursor of a strong bucket can be past changes that no restorable time includes.
+  std::string since = log.strong ? "@" + std::to_string(log.reached + 1) : log.cursor;
+  const Duration deadline = with.environment.elapsed() + with.patience;
+  bool changed = false;
+  const auto note = [&](const BackupChange& change) {
+    changed = changed || change.key.starts_with(each.prefix);
+    return Status();
+  };
+  for (; with.environment.elapsed() < deadline; with.environment.wait(unsaved_poll_interval)) {
+    const Result<ChangePage> page = with.cluster.changes({each.bucket.name, log.generation}, since);
+    if (!page || !for_each_change(page->changes, note) || changed) return false;
+    if (page->resolved >= each.end) return true;
+    since = page->cursor;
+  }
+  return false;
+}
+
+Status mark_logged(const UnsavedChanges& with, std::vector<UnsavedBucket>& buckets, bool locked) {
+  if (with.repository == nullptr) return {};
+  const Result<LogObject> head = read_growing_log(*with.repository, with.info.founding);
+  if (!head) return head.error();
+  return run_parallel(buckets.size(), with.workers, [&](std::size_t i, const auto&) -> Status {
+    UnsavedBucket& each = buckets[i];
+    const auto log = head->buckets.find(each.bucket.name);
+    each.saved = log != head->buckets.end() && log->second.generation == each.bucket.generation &&
+                 (!locked || (each.wait && is_logged(with, each, log->second)));
+    return with.environment.interrupted() ? interruption() : Status();
+  });
+}
+
+/// Without an end, as in a bucket that cannot be read, nothing counts as saved.
+Status find_ends(const UnsavedChanges& with, std::vector<UnsavedBucket>& buckets) {
+  return run_parallel(buckets.size(), with.workers, [&](std::size_t i, const auto&) -> Status {
+    UnsavedBucket& each = buckets[i];
+    if (each.wait) return {};
+    if (const auto now = with.cluster.changes({each.bucket.name, each.bucket.generation}, "now")) {
+      each.end = std::max(now->clock, now->time);
+      each.wait.emplace(each.end, each.bucket.strong);
+    }
+    return with.environment.interrupted() ? interruption() : Status();
+  });
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> UnsavedChanges::await(std::vector<Selection> selections,
+                                                       bool locked) const {
+  std::vector<UnsavedBucket> buckets;
+  for (Selection& each : selections)
+    if (needs_saving(info, each.bucket) && (locked || reported_latest(info, each.bucket) == 0))
+      buckets.push_back({std::move(each)});
+  const Duration deadline = environment.elapsed() + patience;
+  for (bool first = true, last = false; !buckets.empty() && !last; first = false) {
+    if (!first) environment.wait(unsaved_poll_interval);
+    if (environment.interrupted()) return interruption();
+    last = environment.elapsed() >= deadline;
+    Status status = locked ? find_ends(*this, buckets) : Status();
+    // Listing the log is slow. At the end it serves a follower of 0.6.0, which reports rarely.
+    if (status && (first || last)) status = mark_logged(*this, buckets, locked);
+    const auto now =
+        status ? with_retries(environment, [this] { return cluster.info(); }) : status.error();
+    if (!now) return now.error();
+    for (UnsavedBucket& each : buckets) {
+      const WallTime latest = reported_latest(*now, each.bucket);
+      if (!each.saved) each.saved = locked ? each.wait && each.wait->is_over(latest) : latest != 0;
+    }
+    std::erase_if(buckets, [](const UnsavedBucket& each) { return each.saved; });
+  }
+  std::vector<std::string> names;
+  names.reserve(buckets.size());
+  for (const UnsavedBucket& each : buckets) names.push_back(each.bucket.name);
+  return names;
+}
+
+}  // namespace ouro::backup

@@ -1,0 +1,30 @@
+// Finds the followed buckets whose replacement would destroy changes that the log lacks.
+#pragma once
+
+#include "backup/cluster.hpp"
+#include "backup/repository.hpp"
+
+#include <string>
+#include <vector>
+
+namespace ouro::backup {
+
+/// Borrows its members. Its functions ignore the buckets that are not followed.
+struct UnsavedChanges {
+  Cluster& cluster;
+  Environment& environment;
+  const ClusterInfo& info;           ///< From before the buckets were locked.
+  Duration patience{};               ///< For the follower's reports.
+  Repository* repository = nullptr;  ///< If it has the cluster's log, no follower needs to run.
+  unsigned workers = 1;
+
+  struct Selection {
+    BucketInfo bucket{};
+    std::string prefix{};  ///< Of the stored keys.
+  };
+  /// Returns the names of the buckets that remain unsaved. Unless they are `locked`, it waits only
+  /// for their base backups, which a lock would prevent.
+  Result<std::vector<std::string>> await(std::vector<Selection> selections, bool locked) const;
+};
+
+}  // namespace ouro::backup

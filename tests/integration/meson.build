@@ -77,6 +77,7 @@ other_tests = [
   'notify',
   'online_backup',
   'openapi_examples',
+  'operator_days',
   'operations',
   'ordinary_clients',
   'own_cluster',

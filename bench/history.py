@@ -1,14 +1,15 @@
 #!/usr/bin/env python3
-"""Measures what history costs, against three targets. Exit code 1 if one is missed.
+"""Measures what history costs, against four targets. Exit code 1 if one is missed.
 
   unused    A PUT to a bucket without history takes at most 1 % more instructions than with --baseline.
   writes    A strong PUT of 1 kB with history, old values and a follower takes at most 1.8 times the CPU of a plain one.
+  follow    Following an import into an eventual bucket takes at most 1.5 times its CPU, at two sizes ten times apart.
   restore   A restore of ten times the changes takes at most 12 times the CPU, and the same memory to within a quarter.
 
     ninja -C build ouro bench/libslow_clock.so
     OURO_BINARY=build/ouro bench/history.py --baseline "$(tests/compat/build_release.sh 0.5.0)" [TARGET...]
 
-`unused` needs valgrind, because CPU times vary by more than 1 %. The other two count the CPU of the nodes and of the
+`unused` needs valgrind, because CPU times vary by more than 1 %. The others count the CPU of the nodes and of the
 command, and the memory of the command. Writes go to three nodes, and restores to one."""
 import argparse
 import datetime
@@ -17,6 +18,7 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import sys
 import tempfile
 import time
@@ -29,7 +31,10 @@ from queries import call, compare, cpu_seconds, noise, overwrite, report, starte
 
 CONNECTIONS = 63
 SETTLING_SECONDS = 4  # in which the follower reads and saves the last changes
-BATCH = 50
+FEED_LINGER_SECONDS = 6  # after which a node stops reading changes for a follower that is away
+CATCH_UP_SECONDS_MAX = 1800
+BATCH_BYTES = 200_000
+IMPORTED_BYTES = 200
 CHANGE_BYTES = 4000
 HISTORY = {"conflict": "strong", "shards": 1, "history": 3600, "old_values": True}
 
@@ -52,11 +57,13 @@ def wait_restorable(host: Cluster) -> str:
     """Waits until the present moment can be restored, and returns it."""
     def is_saved() -> bool:
         time.sleep(1)
+        if not host.running():
+            sys.exit(f"the follower has exited:\n{host.servers[0].runner.text()}")
         backup.timed(output, "backup", "list", str(host.root / "backups"), "--json")
         return any(each["to_us"] > moment * 1e6 for each in json.loads(output.read_text()).get("intervals", []))
 
     output, moment = host.root / "output", time.time() + 0.1
-    host.wait(is_saved, "the follower catches up")
+    host.wait(is_saved, "the follower catches up", CATCH_UP_SECONDS_MAX)
     return datetime.datetime.fromtimestamp(moment, datetime.timezone.utc).isoformat()
 
 
@@ -95,13 +102,42 @@ def measure_writes(options: argparse.Namespace) -> bool:
     return compare("A strong PUT with history, old values and a follower", rounds[1:], 1.8)
 
 
-def add_keys(cluster: Cluster, numbers: range) -> None:
-    for first in range(0, len(numbers), BATCH):
-        operations = [{"op": "put", "bucket": "records", "key": f"k{number}", "value": noise(CHANGE_BYTES)}
-                      for number in numbers[first:first + BATCH]]
+def add_keys(cluster: Cluster, numbers: range, size: int = CHANGE_BYTES) -> None:
+    batch = BATCH_BYTES // size
+    for first in range(0, len(numbers), batch):
+        operations = [{"op": "put", "bucket": "records", "key": f"k{number}", "value": noise(size)}
+                      for number in numbers[first:first + batch]]
         for result in call(cluster, "POST", "/v1/batch", {"ops": operations})["results"]:
             if result["status"] >= 300:
                 sys.exit(f"a write failed: {result}")
+
+
+def follow_cost(keys: int) -> tuple[float, float]:
+    """The CPU seconds of an import while the follower is paused, and of catching up with it."""
+    def catch_up() -> None:
+        follower.send_signal(signal.SIGCONT)
+        for _ in range(2):  # the first round may have begun before the pause
+            wait_restorable(host)
+
+    with temporary_cluster(["--loops", "1", "--memory-mib", "128"]) as cluster, temporary_cluster([]) as host:
+        cluster.bootstrap(3, 16)  # many changes in each arc are the harder case
+        create_bucket(cluster, {"conflict": "lww", "history": 3600})
+        start_follower(cluster, host)
+        follower = host.contact().runner.process
+        everything = Cluster(cluster.root, [])
+        everything.servers = cluster.servers + host.servers
+        follower.send_signal(signal.SIGSTOP)
+        time.sleep(FEED_LINGER_SECONDS)
+        writing = cpu_seconds(cluster, lambda: add_keys(cluster, range(keys), IMPORTED_BYTES))
+        following = cpu_seconds(everything, catch_up)
+        if host.contact().runner.text().count("taking a base backup") != 1:
+            sys.exit("the follower took a new base instead of reading the changes")
+        return writing, following
+
+
+def measure_follow(options: argparse.Namespace) -> bool:
+    return all([compare(f"Following and importing {keys} keys", [follow_cost(keys)], 1.5)
+                for keys in (options.keys // 10, options.keys)])
 
 
 def restore_cost(host: Cluster, moment: str, changes: int) -> tuple[float, float]:
@@ -138,7 +174,7 @@ def measure_restore(options: argparse.Namespace) -> bool:
                 report(f"Its memory, {mib[1]:.0f} against {mib[0]:.0f} MiB", [mib[1] / mib[0]], 1.25)])
 
 
-TARGETS = {"unused": measure_unused, "writes": measure_writes, "restore": measure_restore}
+TARGETS = {"unused": measure_unused, "writes": measure_writes, "follow": measure_follow, "restore": measure_restore}
 
 
 def main() -> int:
@@ -150,11 +186,12 @@ def main() -> int:
     parser.add_argument("--rounds", type=int, default=3, help="of the PUTs")
     parser.add_argument("--changes", type=int, default=10_000,
                         help="of 4 kB in the smaller restore; they must fill its buffers")
+    parser.add_argument("--keys", type=int, default=1_000_000, help="of 200 bytes in the larger import")
     options = parser.parse_args()
     if not set(options.targets) <= set(TARGETS):
         parser.error(f"the targets are {', '.join(TARGETS)}")
-    if min(options.rounds, options.changes) < 1:
-        parser.error("--rounds and --changes must be positive")
+    if min(options.rounds, options.changes, options.keys // 10) < 1:
+        parser.error("--rounds and --changes must be positive, and --keys at least 10")
     can_count = shutil.which(options.baseline or "") and shutil.which("valgrind") and options.slow_clock.exists()
     if "unused" in options.targets and not can_count:
         parser.error(f"the target unused needs --baseline, valgrind and {options.slow_clock}")

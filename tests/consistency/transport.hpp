@@ -29,8 +29,9 @@ struct RestResponse {
   unsigned status = 0;    ///< 0: there was no response.
   bool delivered = true;  ///< False: no node received the request.
   std::string body{};
-  std::string etag{};     ///< Without quotes.
-  std::string expires{};  ///< Ouro-Expires.
+  std::string etag{};      ///< Without quotes.
+  std::string expires{};   ///< Ouro-Expires.
+  std::string warnings{};  ///< All Ouro-Warning fields.
 
   // Set by RestClient. `applied` stands for every response below 500.
   Outcome outcome = Outcome::unknown;

@@ -114,11 +114,9 @@ class FollowedRun {
     transport_.await(other);
     CHECK(cluster_.state(cluster_.nodes().front())->restores.empty());  // they fail backups
     INFO(environment_.notices);
-    // The node waits for four seconds before it gives up and warns.
-    const bool confirmed = removal_time_ < 4s;
-    if (trouble == Trouble::none || trouble == Trouble::dead_member) CHECK(confirmed);
-    if (trouble == Trouble::dead_follower) CHECK_FALSE(confirmed);
-    if (!confirmed) return;
+    // A hung member can hold up the follower for longer than the node waits.
+    if (trouble != Trouble::hung_member) CHECK(warned_ == (trouble == Trouble::dead_follower));
+    if (warned_) return;
     const std::map<std::string, long> saved = read_at(bucket, backup::latest_time).values;
     for (const auto& [key, times] : writes_[bucket])
       if (times.acknowledged != 0 && !saved.contains(key))
@@ -235,9 +233,8 @@ class FollowedRun {
   Task<void> remove_bucket(std::string target) {
     RestRequest request("DELETE", "/v1/buckets/" + target);
     request.timeout = 70s;
-    const Duration began = transport_.elapsed();
     const RestResponse response = co_await transport_.send(0, std::move(request));
-    removal_time_ = transport_.elapsed() - began;
+    warned_ = response.warnings.find("follower") != std::string::npos;
     CAPTURE(response.body);
     CHECK(response.status == 204);
   }
@@ -357,7 +354,7 @@ class FollowedRun {
   std::unique_ptr<backup::Cluster> api_;
   bool stopping_ = false;
   bool asks_first_node_ = false;
-  Duration removal_time_{};
+  bool warned_ = false;  // that the log may lack the last writes
   std::map<NodeId, Duration> skews_;
   std::map<std::string, std::map<std::string, Write>> writes_;  // by bucket and key
 };

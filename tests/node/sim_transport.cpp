@@ -30,6 +30,7 @@ Task<void> serve_rest(HttpHandler& handler, const Clock& clock, RestRequest sent
   for (const auto& [name, value] : response.fields) {
     if (name == "ETag") received.etag = value.substr(1, value.size() - 2);
     if (name == "Ouro-Expires") received.expires = value;
+    if (name == "Ouro-Warning") received.warnings += value;
   }
   inbox->send(std::move(received));
 }

@@ -3,6 +3,7 @@ import json
 import shlex
 import signal
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import cluster
 import continuous_backup_test
@@ -41,6 +42,19 @@ class Undo(continuous_backup_test.FollowerTest):
         dropped = run_ouro("bucket", "drop", "plain", "--yes", *self.flags)
         self.assertEqual(dropped.returncode, 0, dropped.stderr)
         self.assertIn(b"follower has not confirmed", dropped.stderr)
+
+    def test_a_write_that_waits_for_the_drop_of_a_strong_bucket_goes_to_the_default_bucket(self) -> None:
+        self.create("b", conflict="strong")
+        self.follow_until_reported("b").kill()
+        with ThreadPoolExecutor() as pool:
+            drop = pool.submit(run_ouro, "bucket", "drop", "b", "--yes", *self.flags)
+            wait_until(lambda: drop.done() or self.node.ask("PUT", "/v1/kv/b/probe?timeout=300", "v").status >= 500,
+                       30, "the write stop")
+            conditional = pool.submit(run_ouro, "put", "b", "other", "v", "--if-absent", *self.flags)
+            self.ok("PUT", "/v1/kv/b/k?timeout=30000", {"a": 1})
+            self.assertEqual(drop.result().returncode, 0)
+            self.assertIn(b"strong bucket", conditional.result().stderr)
+        self.assertEqual(self.node.get("other", "b").status, 404)
 
     def test_one_command_undoes_a_drop_after_which_a_write_has_created_the_bucket(self) -> None:
         for bucket, kind in {"plain": {}, "docs": {"type": "document"}, "strong": {"conflict": "strong"}}.items():

@@ -19,7 +19,7 @@ class Notes(Application):
         self.write({key: digest(key.encode())}, lambda: self.bucket.put(key, key.encode(), self.write_options()))
 
     def check_call(self, call: checks.Call) -> list[str]:
-        rejected = call.error.startswith(("restoring", "attempt_too_old")) or f"{self.name} was dropped" in call.error
+        rejected = call.error.startswith(("restoring", "attempt_too_old"))
         return [] if rejected and checks.outages_during(call, self.cluster.accidents) else super().check_call(call)
 
     def stored(self) -> set[str]:

@@ -1,6 +1,7 @@
 // An operation on a key of a strong bucket, as a transaction with one operation.
 #include "api/http/authorize.hpp"
 #include "api/http/reservation.hpp"
+#include "api/http/routes.hpp"
 #include "api/keys/execute.hpp"
 #include "api/keys/preconditions.hpp"
 #include "api/keys/txn_json.hpp"
@@ -93,10 +94,20 @@ Task<void> read_from_shard(const Call& call, const KeyRequest& request, KeyResul
   if (read.existed) found.values.push_back(found_value(std::move(read.value), found.as_of));
 }
 
-Task<void> await_shard_write(const Call& call, const KeyRequest& request, KeyResult& result,
+Task<void> await_shard_write(const Call& call, KeyOperation& operation,
                              Task<strong::Outcome<strong::TxnResult>> writing) {
+  KeyRequest& request = operation.request;
+  KeyResult& result = operation.result;
   const OperationTimer timer(call.services, call.request.received);
   const auto outcome = co_await std::move(writing);
+  // A write that has waited for a drop was not applied, and continues as one that came after it.
+  if (!outcome && outcome.error().code == strong::FailureCode::not_strong)
+    request.kind = bucket_kind(call.services, request.name.bucket);
+  if (!request.kind.is_strong) {
+    Continuation again = execute(call, operation);
+    if (again.valid()) co_await std::move(again);
+    co_return;
+  }
   timer.record(recorded_as(request.verb), request.name, operation_status(outcome));
   kv::Written& written = result.written;
   if (!outcome) {
@@ -114,20 +125,22 @@ Task<void> await_shard_write(const Call& call, const KeyRequest& request, KeyRes
 }
 
 /// Routes the write before it returns, as execute() requires.
-Continuation write_to_shard(const Call& call, const KeyRequest& request, KeyResult& result) {
+Continuation write_to_shard(const Call& call, KeyOperation& operation) {
+  const KeyRequest& request = operation.request;
+  KeyResult& result = operation.result;
   strong::Txn txn;
   result.problem = read_conditions(call, request, txn);
   if (!result.problem && request.verb == KeyVerb::patch)
     result.problem = problem_with_patch(request.value);
   if (result.problem) return {};
-  return await_shard_write(call, request, result, send_to_shard(call, request, std::move(txn)));
+  return await_shard_write(call, operation, send_to_shard(call, request, std::move(txn)));
 }
 
 }  // namespace
 
 Task<void> execute_on_shard(const Call& call, KeyOperation& operation) {
-  const auto run = operation.request.verb == KeyVerb::get ? read_from_shard : write_to_shard;
-  return run(call, operation.request, operation.result);
+  if (operation.request.verb != KeyVerb::get) return write_to_shard(call, operation);
+  return read_from_shard(call, operation.request, operation.result);
 }
 
 }  // namespace ouro::api

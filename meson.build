@@ -25,9 +25,21 @@ if get_option('b_sanitize') != 'none' and not get_option('debug')
   add_project_arguments('-g1', language: 'cpp')
 endif
 
+# The linker and the precompiled headers depend on the installed packages. Ninja reconfigures the build
+# when a file that was passed to run_command() changes.
+if not meson.is_subproject()
+  run_command('true', '/var/lib/dpkg/status', check: true)
+endif
+
 # lld and mold link several times as fast as the default linker.
 if compiler.get_linker_id() == 'ld.bfd' and not get_option('b_lto')
-  add_project_link_arguments(compiler.first_supported_link_argument('-fuse-ld=lld', '-fuse-ld=mold'), language: 'cpp')
+  foreach linker : ['lld', 'mold']
+    # Meson caches the second check, even after the linker is removed.
+    if find_program('ld.' + linker, required: false).found() and compiler.has_link_argument('-fuse-ld=' + linker)
+      add_project_link_arguments('-fuse-ld=' + linker, language: 'cpp')
+      break
+    endif
+  endforeach
 endif
 
 # g++ collects its garbage less often, which saves time and needs more memory (scripts/packages.sh).

@@ -12,6 +12,8 @@ runtime = declare_dependency(link_with: runtime_library, dependencies: [base, th
 # library, this one gets the same arguments as the units that use it.
 precompiled = {}
 precompiled_source = 'precompiled.cpp'
+run_command('../scripts/remove_stale_pch', meson.project_build_root(), compiler.cmd_array(), get_option('cpp_args'),
+  check: true)
 foreach tier, options : tier_options
   header = declare_dependency()
   if compiler.get_id() == 'gcc' and get_option('b_pch')

@@ -29,3 +29,10 @@
 #include <string>
 #include <variant>
 #include <vector>
+
+// With `sloppiness = pch_defines,time_macros`, ccache would return an outdated precompiled header
+// after a change to a macro or a comment. It never caches text that has this directive. Version 4.7
+// has no other way to opt out.
+#if __INCLUDE_LEVEL__ == 0
+static_assert(true, R"(.incbin "")");
+#endif

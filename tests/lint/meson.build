@@ -6,5 +6,5 @@ foreach name : ['coroutines', 'docs', 'features', 'layers', 'manual', 'metrics',
 endforeach
 test('lint_test', python, args: ['-B', files('lint_test.py')], suite: 'lint')
 test('lint_new_test', python, args: ['-B', files('lint_new_test.py')], suite: 'lint', timeout: 300)
-test('compiler_cache_test', python, args: ['-B', files('compiler_cache_test.py')], suite: 'lint', timeout: 300)
+test('compiler_cache_test', python, args: ['-B', files('compiler_cache_test.py')], suite: 'lint', timeout: 600)
 test('format', find_program('../../scripts/format'), args: '--check', suite: 'lint', timeout: 300)

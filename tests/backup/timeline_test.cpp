@@ -155,5 +155,111 @@ TEST_CASE("a follower records where its log is broken, beyond what a listing rea
     CHECK(world.restore(World::recipe(each.bucket, each.range.to)).has_value());
 }
 
+TEST_CASE("a backup does not silently hide a life whose keys are only in the log") {
+  World world;
+  world.live.truncate("carts");
+  world.settle();
+  world.live.fill("carts", 50, "logged");
+  world.settle();
+  world.live.truncate("carts");
+  world.settle();
+  world.nightly();
+  CHECK(world.run(World::recipe("carts", latest_time))->keys == 0);
+  CHECK(world.said("--backup " + world.ids().front()));
+  CHECK(world.restore(World::recipe("carts", latest_time, "1"))->keys == 50);
+}
+
+TEST_CASE("the default bucket after a drop is the latest state only with a warning") {
+  World world;
+  world.settle();
+  world.live.fill("carts", 50, "logged");
+  world.settle();
+  REQUIRE(world.live.drop("carts", false).has_value());
+  world.live.fill("carts", 5, "later");
+  world.settle();
+  world.nightly();
+  CHECK(world.restore(World::recipe("carts", latest_time))->keys == 5);
+  CHECK(world.said("--backup " + world.ids().front()));
+}
+
+TEST_CASE("the latest state has a warning if later times have lost their base") {
+  World world;
+  world.settle();
+  world.nightly();
+  world.settle();
+  world.environment.wait(1h);  // after a pause, only the newest base serves an eventual bucket
+  world.live.fill("carts", 50, "later");
+  world.settle();
+  world.store.objects.erase(manifest_name(world.ids().back()));
+  CHECK(world.restore(World::recipe("carts", latest_time))->keys == 8);
+  CHECK(world.said("has later changes in the log"));
+}
+
+TEST_CASE("a corrupt base of a later life does not block the life that the user names") {
+  World world;
+  world.settle();
+  world.live.fill("carts", 50, "logged");
+  world.settle();
+  world.live.truncate("carts");
+  world.settle();
+  world.store.objects[manifest_name(world.ids().back())].bytes.pop_back();
+  CHECK_FALSE(world.restore(World::recipe("carts", latest_time)).has_value());
+  const auto named = world.restore(World::recipe("carts", latest_time, "1"));
+  REQUIRE(named.has_value());
+  CHECK(named->keys == 50);
+  CHECK(world.said("ignores a backup that you may want"));
+}
+
+TEST_CASE("verify fails for a partial base that has lost its whole backup") {
+  World world;
+  world.settle();
+  world.live.truncate("carts");
+  world.settle();
+  CHECK(world.problems().empty());
+  world.store.objects.erase(manifest_name(world.ids().front()));
+  CHECK_FALSE(world.problems().empty());
+}
+
+TEST_CASE("a failed restore of missing keys does not count as the return of a lost bucket") {
+  World world;
+  world.settle();
+  world.rebuild();
+  world.environment.fault = [](const std::string& step) {
+    return step.starts_with("put restores/") || step.starts_with("get chunks/")
+               ? Status(interruption())
+               : Status();
+  };
+  REQUIRE_FALSE(world.run(World::recipe("carts"), true).has_value());
+  CHECK(world.store.names("lineage/").empty());
+  world.heal();
+  REQUIRE(world.run(World::recipe("carts")).has_value());
+  CHECK(world.store.names("lineage/").size() == 1);
+}
+
+TEST_CASE("a partial base and a listing read no object once for each backup") {
+  World world;
+  for (int day = 0; day < 10; ++day) {
+    world.settle();
+    world.nightly();
+  }
+  world.live.truncate("carts");
+  world.settle();
+  const std::string intact = world.store.names("log/").back();
+  world.settle();
+  const std::vector<std::string> log = world.store.names("log/");
+  world.store.objects.erase(*std::ranges::upper_bound(log, intact));
+  std::map<std::string, int> steps;
+  world.environment.fault = [&steps](const std::string& step) {
+    ++steps[step];
+    return Status();
+  };
+  Repository repository = world.repository();
+  CHECK(read_all_parts(repository, world.ids().back())->buckets.size() == 3);
+  CHECK(steps["get " + manifest_name(world.ids().front())] == 0);
+  CHECK_FALSE(world.ranges().empty());
+  CHECK(steps["get " + intact] == 2);
+  world.heal();
+}
+
 }  // namespace
 }  // namespace ouro::backup::timeline_test

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -81,26 +82,31 @@ std::uint64_t first_break(const LogInterval& interval, std::span<const std::uint
 Result<std::vector<RestorableRange>> intact_ranges(Repository& repository, Timeline& timeline,
                                                    std::uint64_t founding,
                                                    const LogBreaks& breaks) {
-  const auto cut = [&](const std::string& name, LogInterval& interval) -> Status {
+  // By the object at which they break, so that the one before it is read once.
+  std::map<std::uint64_t, std::vector<std::pair<std::string, LogInterval*>>> broken;
+  const auto check = [&](const std::string& name, LogInterval& interval) {
     const std::uint64_t end = first_break(interval, timeline.logs.at(founding).sequences, breaks);
-    if (end > interval.last) return {};
-    const Result<LogObject> last =
-        end == interval.first ? LogObject() : repository.read_log_object(founding, end - 1);
-    if (!last && !is_unusable(last.error())) return last.error();
-    cut_interval(interval, name, last ? *last : LogObject());
-    return {};
+    if (end == interval.first)
+      cut_interval(interval, name, LogObject());
+    else if (end <= interval.last)
+      broken[end].emplace_back(name, &interval);
   };
-  std::vector<RestorableRange> ranges;
-  for (auto& [name, bucket] : timeline.buckets) {
+  for (auto& [name, bucket] : timeline.buckets)
     for (Life& life : bucket.lives) {
       if (life.id.cluster != founding) continue;
       for (Snapshot& snapshot : life.snapshots)
-        for (LogInterval& interval : snapshot.intervals)
-          if (const Status ended = cut(name, interval); !ended) return ended.error();
+        for (LogInterval& interval : snapshot.intervals) check(name, interval);
     }
+  for (const auto& [end, intervals] : broken) {
+    Result<LogObject> last = repository.read_log_object(founding, end - 1);
+    if (!last && !is_unusable(last.error())) return last.error();
+    if (!last) last = LogObject();
+    for (const auto& [name, interval] : intervals) cut_interval(*interval, name, *last);
+  }
+  std::vector<RestorableRange> ranges;
+  for (const auto& [name, bucket] : timeline.buckets)
     for (const TimeRange& range : timeline.ranges(name, founding))
       ranges.push_back({founding, name, range});
-  }
   return ranges;
 }
 

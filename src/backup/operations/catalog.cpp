@@ -95,16 +95,20 @@ Result<Manifest> read_all_parts(Repository& repository, const std::string& id,
                                 const std::vector<std::string>& wanted) {
   Result<Manifest> all = repository.read_manifest(manifest_name(id));
   if (!all || !all->summary.is_partial_base()) return all;
-  const Result<std::vector<CatalogEntry>> catalog = read_catalog(repository, nullptr);
-  if (!catalog) return catalog.error();
-  const std::size_t index = index_in(*catalog, id);
-  if (index == catalog->size()) return Error{ErrorCode::not_found, "backup " + id + " is gone"};
+  const Result<std::vector<std::string>> ids = repository.backup_ids();
+  if (!ids) return ids.error();
+  const auto newest = std::find(ids->rbegin(), ids->rend(), id);
+  if (newest == ids->rend()) return Error{ErrorCode::not_found, "backup " + id + " is gone"};
   const auto name_of = [](const BucketBackup& of) -> const std::string& { return of.info.name; };
   const auto is_found = [&](const std::string& name) {
     return std::ranges::binary_search(all->buckets, name, {}, name_of);
   };
-  for (const std::size_t i : parts_of(*catalog, index)) {
-    const Result<Manifest> part = repository.read_manifest(manifest_name((*catalog)[i].summary.id));
+  for (auto each = newest; each != ids->rend(); ++each) {
+    if (repository.environment().interrupted()) return interruption();
+    const Result<ManifestIndex> index = repository.read_index(manifest_name(*each));
+    if (!index) return index.error();
+    if (!same_history(index->summary, all->summary)) continue;
+    const Result<Manifest> part = repository.read_manifest(manifest_name(*each));
     if (!part) return part.error();
     if (part->summary.key != all->summary.key) break;
     add_absent_elements(all->buckets, part->buckets, name_of);

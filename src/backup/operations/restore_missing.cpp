@@ -18,6 +18,7 @@
 #include <iterator>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <utility>
 
 namespace ouro::backup {
@@ -84,8 +85,19 @@ class MissingKeysRun {
     info_.time +=
         static_cast<WallTime>((environment_.elapsed() - began) / std::chrono::microseconds(1));
     if (status && report_.problems.empty() && options_.prefix.empty() && options_.rename.empty())
-      record_lineage(repository_, info_, manifest_, targets_);
+      record_filled();
     return status ? status : as_incomplete(status.error());
+  }
+
+  /// The restore of an absent bucket is still to come, and records its own lineage.
+  void record_filled() {
+    std::set<std::string> absent;
+    for (const RestoreOptions& selection : absent_)
+      if (selection.table.empty()) absent.insert(selection.buckets.front());
+    const auto is_absent = [&](const auto& bucket) { return absent.contains(bucket.info.name); };
+    std::erase_if(manifest_.buckets, is_absent);
+    std::erase_if(targets_, is_absent);
+    if (!targets_.empty()) record_lineage(repository_, info_, manifest_, targets_);
   }
 
   Result<Manifest> read_backup(const std::vector<std::string>& ids) {

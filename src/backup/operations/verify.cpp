@@ -5,6 +5,7 @@
 #include "backup/operations/table_definitions.hpp"
 #include "runtime/backup_records.hpp"
 
+#include <map>
 #include <mutex>
 #include <utility>
 
@@ -74,6 +75,7 @@ Result<std::vector<VerifiedBackup>> verify_backups(Repository& repository,
   ChunkVerifier verifier(repository, workers);
   std::vector<VerifiedBackup> backups;
   std::size_t without_key = 0;
+  std::map<std::uint64_t, MasterKeyId> whole_keys;  // of each cluster's last whole backup so far
   for (const std::string& id : *ids) {
     Result<Manifest> manifest = wanted.empty() ? repository.read_manifest(manifest_name(id))
                                                : read_all_parts(repository, id);
@@ -92,7 +94,12 @@ Result<std::vector<VerifiedBackup>> verify_backups(Repository& repository,
     if (!problems) return problems.error();
     for (std::string& problem : missing_definitions(manifest->buckets))
       problems->push_back(std::move(problem));
-    backups.push_back({manifest->summary, *std::move(problems)});
+    const Summary& summary = manifest->summary;
+    if (!summary.is_partial_base()) whole_keys[summary.identity()] = summary.key;
+    const auto whole = whole_keys.find(summary.identity());
+    if (wanted.empty() && (whole == whole_keys.end() || whole->second != summary.key))
+      problems->push_back("this partial base follows no readable whole backup under its key");
+    backups.push_back({summary, *std::move(problems)});
   }
   return backups;
 }

@@ -155,6 +155,16 @@ class DefaultReview {
     return lives;
   }
 
+  /// Whether only the log knows how many keys `earlier` had, and a backup would hide that: its base
+  /// is empty, or its successor is not followed, like the default bucket after a drop.
+  bool hides_logged_keys(const BucketTimeline& bucket, const Life& earlier,
+                         const Life& life) const {
+    const Snapshot& last = earlier.snapshots.back();
+    if (last.intervals.empty() || std::ranges::count(bucket.lineage, life.id, &Descent::life) > 0)
+      return false;
+    return last.keys == 0 || (options_.at && !logged_state(life, latest_time));
+  }
+
   LifeDoubt review(const std::string& name, const SavedState& state) const {
     const BucketTimeline& bucket = timeline_.buckets.at(name);
     const auto is_far_larger = [&](const Life* life) {
@@ -172,6 +182,8 @@ class DefaultReview {
       const std::vector<const Life*> before = lives_before(bucket, state.life);
       if (!before.empty() && is_far_larger(before.back()))
         return {"has far fewer keys than before it was last emptied"};
+      if (!before.empty() && hides_logged_keys(bucket, *before.back(), *state.life))
+        return {"may have had more keys before it was last emptied, which --at latest can restore"};
     }
     if (!options_.at) return {};
     const BucketLog* const log = followed(name, chosen_.cluster);
@@ -183,6 +195,8 @@ class DefaultReview {
         (log != nullptr && state.interval != nullptr &&
          log->generation != state.life->id.generation))
       return {"was emptied or replaced after the chosen state"};
+    if (log != nullptr && !log->intervals.empty() && log->intervals.back().to > state.time)
+      return {"has later changes in the log, whose base is missing or unreadable"};
     return {};
   }
 

@@ -16,12 +16,16 @@ bool has_whole_cluster(const CatalogEntry& entry) {
          !entry.summary.is_partial_base();
 }
 
-/// Whether the backup has a time from `start` on that no backup outside `expired` has.
+using KeptRanges = std::map<std::string, std::vector<TimeRange>>;  // by bucket
+
+/// Whether the backup has a time from `start` on that no backup outside `expired` has. `known`
+/// caches their ranges, and must be cleared when `expired` changes.
 bool serves_alone(const Timeline& timeline, std::size_t backup, WallTime start,
-                  const std::set<std::size_t>& expired) {
+                  const std::set<std::size_t>& expired, KeptRanges& known) {
   for (const auto& [name, state] : timeline.contents(backup)) {
     if (state.base->backup != backup) continue;
-    const std::vector<TimeRange> kept = timeline.ranges(name, state.life->id.cluster, expired);
+    if (!known.contains(name)) known[name] = timeline.ranges(name, state.life->id.cluster, expired);
+    const std::vector<TimeRange>& kept = known.at(name);
     for (const LogInterval& interval : state.base->intervals) {
       const auto covers = [&](const TimeRange& range) {
         return range.from <= std::max(start, interval.from) && interval.to <= range.to;
@@ -94,9 +98,12 @@ void spare_window(const Timeline& timeline, WallTime within, std::vector<std::st
           has_whole_cluster(timeline.catalog[i]) && time <= timeline.latest_date)
         start = time - std::min(time, within);
     if (!log.written.empty() && log.written.back() + adoption_delay_max < start) continue;
+    KeptRanges known;
     for (auto i = backups.rbegin(); i != backups.rend(); ++i) {
       if (timeline.summary(*i).log_sequence == 0) continue;
-      if (deleted.contains(*i) && (log.unreadable || serves_alone(timeline, *i, start, deleted))) {
+      if (deleted.contains(*i) &&
+          (log.unreadable || serves_alone(timeline, *i, start, deleted, known))) {
+        known.clear();
         deleted.erase(*i);
         std::erase(expired, timeline.summary(*i).id);
       }

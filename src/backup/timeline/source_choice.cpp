@@ -60,8 +60,9 @@ Result<SourceChoice> choose_default_backup(const Timeline& timeline, ClusterIden
                                            const RestoreOptions& options,
                                            std::vector<std::string>& notices) {
   std::vector<CatalogEntry> catalog = timeline.catalog;
-  for (std::size_t i = 0; i < catalog.size(); ++i)
-    if (timeline.backups_of(timeline.summary(i).identity()).back() == i)
+  std::set<std::uint64_t> clusters;
+  for (std::size_t i = catalog.size(); i-- > 0;)
+    if (clusters.insert(timeline.summary(i).identity()).second)
       catalog[i].summary = whole_summary(timeline, i);
   const Result<DefaultBackup> latest = latest_backup(catalog, target.id, target.founding);
   if (!latest) return latest.error();
@@ -228,9 +229,13 @@ struct StatesAtTime {
   Result<SavedState> state_of(const std::string& name) const {
     const std::vector<SavedState> usable = bases(name);
     for (auto each = usable.rbegin(); each != usable.rend(); ++each) {
+      if (!named && each->base != &each->life->snapshots.back()) continue;  // once for each life
       const auto logged = logged_state(*each->life, time, named ? each->base : nullptr);
       if (time == latest_time) {
         const SavedState newest = timeline.newest_state(*each->life);
+        // An unreadable backup may be of a later life than the named one.
+        if (named && timeline.unreadable.contains(newest.base->backup))
+          return logged.value_or(*each);
         return logged && logged->time == newest.time ? *logged : newest;
       }
       if (logged) return *logged;

@@ -25,6 +25,15 @@ Life& find_life(std::vector<Life>& lives, LifeId id) {
 
 }  // namespace
 
+void ClusterLog::set_head(LogObject object) {
+  head = std::move(object);
+  for (auto& [name, bucket] : head.buckets) {
+    std::string().swap(bucket.changes);  // frees them
+    for (const LogInterval& interval : bucket.intervals)
+      if (interval.to != 0) intervals_by_base[interval.base].emplace_back(name, interval);
+  }
+}
+
 void Timeline::add_backup(std::size_t backup, const Manifest* manifest) {
   const Summary& added = summary(backup);
   std::map<std::string, std::pair<LifeId, Snapshot>> saved;
@@ -36,14 +45,12 @@ void Timeline::add_backup(std::size_t backup, const Manifest* manifest) {
       saved[bucket.info.name] = {{added.identity(), bucket.info.generation}, snapshot};
     }
   }
-  for (const auto& [founding, log] : logs)
-    for (const auto& [name, logged] : log.head.buckets)
-      for (const LogInterval& interval : logged.intervals)
-        if (interval.base == added.id && interval.to != 0) {
-          auto& [id, snapshot] =
-              saved.try_emplace(name, LifeId{founding}, Snapshot{backup}).first->second;
-          snapshot.intervals.push_back(interval);
-        }
+  for (auto& [founding, log] : logs)
+    for (auto& [name, interval] : std::exchange(log.intervals_by_base[added.id], {})) {
+      auto& [id, snapshot] =
+          saved.try_emplace(name, LifeId{founding}, Snapshot{backup}).first->second;
+      snapshot.intervals.push_back(std::move(interval));
+    }
   if (added.origin == BackupOrigin::whole_base || added.is_partial_base())
     follower_bases.insert(backup);
   // Without an origin, the first backup of a followed life counts as the follower's, unless a prune
@@ -88,10 +95,12 @@ SavedStates Timeline::contents(std::size_t backup) const {
   const std::size_t oldest = parts_of(catalog, backup).back();
   SavedStates states;
   for (const auto& [name, bucket] : buckets)
-    for (const Life* const life : lives_of(name, summary(backup).identity()))
-      for (const Snapshot& snapshot : life->snapshots)
-        if (oldest <= snapshot.backup && snapshot.backup <= backup)
-          states[name] = state_in(*life, snapshot);
+    for (const Life* const life : lives_of(name, summary(backup).identity())) {
+      auto last = std::ranges::upper_bound(life->snapshots, backup, {}, &Snapshot::backup);
+      if (last == life->snapshots.begin()) continue;
+      --last;
+      if (last->backup >= oldest) states[name] = state_in(*life, *last);
+    }
   return states;
 }
 

@@ -10,6 +10,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ouro::backup {
@@ -44,6 +45,10 @@ struct ClusterLog {
   LogObject head{};                        ///< Without changes.
   std::optional<Error> unreadable{};       ///< Why there is no head, as without its key.
   std::vector<WallTime> written{};         ///< Without a head: the dates of its objects, ascending.
+  /// The head's intervals that have a time, each with its bucket, until their base is added.
+  std::map<std::string, std::vector<std::pair<std::string, LogInterval>>> intervals_by_base{};
+
+  void set_head(LogObject object);
 };
 
 /// A state to which a bucket can be restored. It points into a timeline.

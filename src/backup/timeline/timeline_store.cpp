@@ -21,9 +21,7 @@ Result<Timeline> read_log_heads(Repository& repository, std::vector<CatalogEntry
     ClusterLog& log = timeline.logs[founding] = {sequences};
     Result<LogObject> head = read_log_head(repository, founding, sequences);
     if (head) {
-      log.head = *std::move(head);
-      for (auto& [name, bucket] : log.head.buckets)
-        std::string().swap(bucket.changes);  // frees them
+      log.set_head(*std::move(head));
       continue;
     }
     if (!is_unusable(head.error())) return head.error();

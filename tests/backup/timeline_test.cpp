@@ -210,6 +210,24 @@ TEST_CASE("a corrupt base of a later life does not block the life that the user 
   CHECK(world.said("ignores a backup that you may want"));
 }
 
+TEST_CASE("a latest state that lacks a region replaces keys only if the user names it") {
+  World world;
+  world.settle();
+  world.follower.reset();
+  world.live.fill("carts", 9, "later");
+  world.nightly();
+  const std::string name = manifest_name(world.ids().back());
+  Manifest local = *world.repository().read_manifest(name);
+  local.summary.missed_regions = {"west"};
+  world.store.objects[name].bytes = seal_manifest(local, nullptr, world.environment);
+  CHECK(world.restore(World::recipe("carts", latest_time))->keys == 9);
+  const auto refused = world.restore(World::recipe("carts", latest_time));
+  REQUIRE_FALSE(refused.has_value());
+  CHECK(refused.error().message.find("lacks region west") != std::string::npos);
+  CHECK(world.restore(World::recipe("carts", latest_time, "1"))->keys == 8);
+  CHECK(world.restore(World::recipe("carts", latest_time, "2"))->keys == 9);
+}
+
 TEST_CASE("verify fails for a partial base that has lost its whole backup") {
   World world;
   world.settle();

@@ -39,6 +39,7 @@ Result<Manifest> PointInTime::open(const ClusterInfo& target, RestoreJournal& jo
   journal.at = *options_.at;
   journal.log_sequence = choice->log_sequence;
   journal.backup = choice->backup.id;
+  doubt_ = choice->backup.doubt;
   Result<Manifest> manifest = read_bases(choice->replays);
   if (!manifest) return manifest;
   Result<std::unique_ptr<Scratch>> scratch = options_.make_scratch();

@@ -35,6 +35,8 @@ class PointInTime {
   Result<Manifest> open(const ClusterInfo& target, RestoreJournal& journal);
   /// Of the buckets that open() has returned.
   std::vector<RestoredPoint> points() const;
+  /// See DefaultBackup.
+  const std::string& doubt() const { return doubt_; }
 
  private:
   struct Source {
@@ -62,6 +64,7 @@ class PointInTime {
   Repository& repository_;
   const RestoreOptions& options_;
   std::unique_ptr<Scratch> scratch_;
+  std::string doubt_;
   std::vector<Source> sources_;
   std::vector<Part> parts_;  // the id of a chunk begins with its index here
 };

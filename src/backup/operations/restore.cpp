@@ -147,6 +147,7 @@ class RestoreRun {
                                     : read_selection(repository_, journal.backup, options_);
     if (!manifest) return manifest.error();
     if (point_) report_.points = point_->points();
+    if (point_) doubt_ = point_->doubt();
     manifest_ = *std::move(manifest);
     if (options_.first_region)
       for (BucketBackup& bucket : manifest_.buckets)

@@ -45,6 +45,16 @@ const Summary* predecessor_of(const std::vector<CatalogEntry>& catalog, const Su
   return before;
 }
 
+/// Empty unless `chosen` lacks a region and one of the `others` has all.
+std::string region_doubt(const Summary& chosen, const std::vector<const Summary*>& others) {
+  if (chosen.missed_regions.empty()) return {};
+  for (auto other = others.rbegin(); other != others.rend(); ++other)
+    if ((*other)->missed_regions.empty())
+      return fmt::format("backup {} lacks region {}, but {} has all regions", chosen.id,
+                         fmt::join(chosen.missed_regions, ", "), (*other)->id);
+  return {};
+}
+
 /// The summary of a backup with all its parts.
 Summary whole_summary(const Timeline& timeline, std::size_t backup) {
   Summary summary = timeline.summary(backup);
@@ -234,8 +244,10 @@ struct StatesAtTime {
       if (time == latest_time) {
         const SavedState newest = timeline.newest_state(*each->life);
         // An unreadable backup may be of a later life than the named one.
-        if (named && timeline.unreadable.contains(newest.base->backup))
-          return logged.value_or(*each);
+        const bool is_doubtful = timeline.unreadable.contains(newest.base->backup) ||
+                                 (newest.interval == nullptr &&
+                                  !timeline.summary(newest.base->backup).missed_regions.empty());
+        if (named && is_doubtful) return logged.value_or(*each);
         return logged && logged->time == newest.time ? *logged : newest;
       }
       if (logged) return *logged;
@@ -264,7 +276,11 @@ SourceChoice plan_replays(const ChosenStates& chosen, std::vector<std::string>& 
   std::set<std::size_t> bases;
   for (const auto& [name, state] : chosen.states) {
     bases.insert(state.base->backup);
-    const LogInterval none{timeline.summary(state.base->backup).id};
+    const Summary& base = timeline.summary(state.base->backup);
+    if (state.interval == nullptr && chosen.options.backup.empty() && choice.backup.doubt.empty())
+      choice.backup.doubt =
+          region_doubt(base, default_candidates(timeline.catalog, base.cluster, base.founding));
+    const LogInterval none{base.id};
     choice.replays.push_back(
         {name, state.time, state.interval != nullptr ? *state.interval : none});
   }
@@ -314,12 +330,8 @@ Result<DefaultBackup> latest_backup(const std::vector<CatalogEntry>& catalog, st
                    fmt::format("the newest backup, {}, has no keys, but {} has {}; choose one with "
                                "--backup",
                                chosen.id, other->summary.id, other->summary.keys)};
-  for (auto other = candidates.rbegin();
-       !chosen.missed_regions.empty() && other != candidates.rend(); ++other)
-    if ((*other)->missed_regions.empty())
-      return DefaultBackup{
-          chosen.id, fmt::format("backup {} lacks region {}, but {} has all regions", chosen.id,
-                                 fmt::join(chosen.missed_regions, ", "), (*other)->id)};
+  if (const std::string doubt = region_doubt(chosen, candidates); !doubt.empty())
+    return DefaultBackup{chosen.id, doubt};
   const Summary* const before = predecessor_of(catalog, chosen);
   if (before == nullptr || before->keys / 2 <= chosen.keys) return DefaultBackup{chosen.id};
   return DefaultBackup{chosen.id,

@@ -193,6 +193,7 @@ TEST_CASE("the latest state has a warning if later times have lost their base") 
   world.store.objects.erase(manifest_name(world.ids().back()));
   CHECK(world.restore(World::recipe("carts", latest_time))->keys == 8);
   CHECK(world.said("has later changes in the log"));
+  CHECK_FALSE(world.problems().empty());
 }
 
 TEST_CASE("a corrupt base of a later life does not block the life that the user names") {
@@ -228,14 +229,17 @@ TEST_CASE("a latest state that lacks a region replaces keys only if the user nam
   CHECK(world.restore(World::recipe("carts", latest_time, "2"))->keys == 9);
 }
 
-TEST_CASE("verify fails for a partial base that has lost its whole backup") {
+TEST_CASE("verify and list show a partial base that has lost its whole backup") {
   World world;
   world.settle();
   world.live.truncate("carts");
   world.settle();
   CHECK(world.problems().empty());
+  Repository repository = world.repository();
+  CHECK(is_restorable(*list_backups(repository), 1));
   world.store.objects.erase(manifest_name(world.ids().front()));
   CHECK_FALSE(world.problems().empty());
+  CHECK_FALSE(is_restorable(*list_backups(repository), 0));
 }
 
 TEST_CASE("a failed restore of missing keys does not count as the return of a lost bucket") {

@@ -142,6 +142,25 @@ Result<LogBreaks> verify_log(Repository& repository, const LogSpan& span, std::u
   return breaks;
 }
 
+/// Reports the bases of the buckets' newest times that are gone although no later backup may have
+/// superseded them, so that no prune has deleted them.
+Status find_missing_bases(Repository& repository, const LogObject& head,
+                          std::span<const Summary> backups, VerifiedLogs& report) {
+  const Result<std::vector<std::string>> ids = repository.backup_ids();
+  if (!ids) return ids.error();
+  std::set<std::string> superseding(ids->begin(), ids->end()), missing;
+  for (const Summary& backup : backups)
+    if (backup.is_partial_base() || backup.founding != head.founding) superseding.erase(backup.id);
+  for (const auto& [name, log] : head.buckets)
+    if (!log.intervals.empty() && log.intervals.back().to != 0)
+      missing.insert(log.intervals.back().base);
+  for (const std::string& id : *ids) missing.erase(id);
+  for (const std::string& base : missing)
+    if (superseding.upper_bound(base) == superseding.end())
+      report.problems.push_back("the log builds on backup " + base + ", which is missing");
+  return {};
+}
+
 }  // namespace
 
 Result<LogObject> read_log_head(Repository& repository, std::uint64_t founding,
@@ -239,6 +258,8 @@ Result<VerifiedLogs> verify_logs(Repository& repository, std::span<const Summary
         founding, {std::ranges::upper_bound(sequences, position), sequences.end()}, workers};
     const Result<LogBreaks> breaks = verify_log(repository, span, position + 1, report);
     if (!breaks) return breaks.error();
+    if (const Status found = find_missing_bases(repository, log.head, backups, report); !found)
+      return found.error();
     if (report.problems.empty()) continue;
     const auto intact = intact_ranges(repository, *timeline, founding, *breaks);
     if (!intact) return intact.error();

@@ -151,6 +151,12 @@ std::vector<std::size_t> parts_of(const std::vector<CatalogEntry>& catalog, std:
   return parts;
 }
 
+bool is_restorable(const std::vector<CatalogEntry>& catalog, std::size_t backup) {
+  const std::vector<std::size_t> parts = parts_of(catalog, backup);
+  return !catalog[parts.back()].summary.is_partial_base() &&
+         std::ranges::all_of(parts, [&](std::size_t i) { return catalog[i].complete(); });
+}
+
 std::size_t index_in(const std::vector<CatalogEntry>& catalog, const std::string& id) {
   const auto is_it = [&id](const CatalogEntry& entry) { return entry.summary.id == id; };
   return static_cast<std::size_t>(std::ranges::find_if(catalog, is_it) - catalog.begin());

@@ -66,6 +66,8 @@ std::size_t index_in(const std::vector<CatalogEntry>& catalog, const std::string
 /// A partial base stands for the whole cluster: each bucket comes from the first of these backups
 /// that has it. They go back from `backup` to a whole or an unreadable one, if there is any.
 std::vector<std::size_t> parts_of(const std::vector<CatalogEntry>& catalog, std::size_t backup);
+/// Whether all those parts exist and are complete.
+bool is_restorable(const std::vector<CatalogEntry>& catalog, std::size_t backup);
 
 struct ClusterIdentity {
   std::uint64_t id = 0;

@@ -52,9 +52,10 @@ void warn_of_missed_nodes(const backup::Summary& summary) {
                   fmt::join(summary.missed, ", "), summary.id));
 }
 
-std::string state_of(const backup::CatalogEntry& entry) {
+std::string state_of(const backup::CatalogEntry& entry, bool restorable) {
   if (!entry.damage.empty()) return "unreadable manifest";
   if (entry.missing_chunks > 0) return with_noun(entry.missing_chunks, "chunk") + " missing";
+  if (!restorable) return "an earlier part is missing or incomplete";
   if (!entry.summary.missed_regions.empty())
     return fmt::format("taken without region {}", fmt::join(entry.summary.missed_regions, ", "));
   if (entry.summary.missed.empty()) return "complete";
@@ -85,15 +86,18 @@ int print_report(const BackupListing& listing, bool json) {
   Json backups = Json::array();
   std::vector<std::vector<std::string>> rows{
       {"ID", "CLUSTER", "FOUNDING", "BUCKETS", "KEYS", "SIZE", "KEY", "STATE"}};
-  for (const backup::CatalogEntry& entry : listing.catalog) {
+  for (std::size_t i = 0; i < listing.catalog.size(); ++i) {
+    const backup::CatalogEntry& entry = listing.catalog[i];
+    const bool restorable = backup::is_restorable(listing.catalog, i);
     const backup::Summary& summary = entry.summary;
     Json& item = backups.emplace_back(summary_json(summary));
-    item.update(Json{{"complete", entry.complete()}, {"missing_chunks", entry.missing_chunks}});
+    item.update(Json{{"complete", restorable}, {"missing_chunks", entry.missing_chunks}});
     if (!entry.damage.empty()) item["problem"] = entry.damage;
     rows.push_back({summary.id, fmt::format("{:016x}", summary.cluster),
                     summary.founding == 0 ? "-" : fmt::format("{:016x}", summary.founding),
                     std::to_string(summary.buckets), std::to_string(summary.keys),
-                    size_text(summary.bytes), key_id_text(summary.key), state_of(entry)});
+                    size_text(summary.bytes), key_id_text(summary.key),
+                    state_of(entry, restorable)});
     if (summary.origin == backup::BackupOrigin::whole_base)
       rows.back().back() += ", follower's base";
     if (summary.is_partial_base()) rows.back().back() += ", partial base";

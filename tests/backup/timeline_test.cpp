@@ -193,7 +193,9 @@ TEST_CASE("the latest state has a warning if later times have lost their base") 
   world.store.objects.erase(manifest_name(world.ids().back()));
   CHECK(world.restore(World::recipe("carts", latest_time))->keys == 8);
   CHECK(world.said("has later changes in the log"));
-  CHECK_FALSE(world.problems().empty());
+  Repository repository = world.repository();
+  const std::vector<Summary> remaining{list_backups(repository)->front().summary};
+  CHECK(verify_logs(repository, remaining, 1)->problems.size() == 1);
 }
 
 TEST_CASE("a corrupt base of a later life does not block the life that the user names") {

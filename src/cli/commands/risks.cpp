@@ -1,5 +1,6 @@
 #include "cli/commands/risks.hpp"
 
+#include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"

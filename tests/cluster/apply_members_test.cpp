@@ -9,7 +9,7 @@ using namespace testing;
 
 TEST_CASE("a report on encryption holds until the next report or run of its node") {
   State state = founded(2);
-  const NodeId node(1);
+  const NodeId node{1};
   const std::uint64_t run = state.members.at(node).run;
   const auto stored = [&] { return decode_state(encode_state(state))->members.at(node).encrypted; };
   for (const bool encrypted : {true, false, true}) {

@@ -33,7 +33,7 @@ WITHOUT_DATA = {
 # The first segments of the paths that serve operators, and leases and locks, whose sizes are small.
 OTHER_PATHS = set("""anti-entropy arcs auth backup buckets cluster compact compaction config debug encryption events
     hints history hot-keys indexes leases liveness locks log overview ring scrub shards sightings slow tables transfers
-    usage used-buckets workers""".split())
+    triggers usage used-buckets workers""".split())
 
 Burst = collections.namedtuple("Burst", "name clients method path body headers")
 

@@ -53,7 +53,7 @@ class Undo(continuous_backup_test.FollowerTest):
             conditional = pool.submit(run_ouro, "put", "b", "other", "v", "--if-absent", *self.flags)
             self.ok("PUT", "/v1/kv/b/k?timeout=30000", {"a": 1})
             self.assertEqual(drop.result().returncode, 0)
-            self.assertIn(b"strong bucket", conditional.result().stderr)
+            self.assertIn(b"cas_needs_strong", conditional.result().stderr)
         self.assertEqual(self.node.get("other", "b").status, 404)
 
     def test_one_command_undoes_a_drop_after_which_a_write_has_created_the_bucket(self) -> None:

@@ -243,14 +243,15 @@ TEST_CASE("no bytes behind a good checksum bring the decoder down") {
 
 TEST_CASE("a command that older nodes could not read waits for the cluster's feature level") {
   constexpr std::size_t level_1_kinds = 24, level_2_kinds = 30, level_3_kinds = 34,
-                        level_4_kinds = 39, level_5_kinds = 52;
+                        level_4_kinds = 39, level_5_kinds = 52, level_6_kinds = 54;
   for (const CommandBody& body : every_command()) {
     CHECK(check_level(command(body), 1).has_value() == (body.index() < level_1_kinds));
     CHECK(check_level(command(body), 2).has_value() == (body.index() < level_2_kinds));
     CHECK(check_level(command(body), 3).has_value() == (body.index() < level_3_kinds));
     CHECK(check_level(command(body), 4).has_value() == (body.index() < level_4_kinds));
     CHECK(check_level(command(body), 5).has_value() == (body.index() < level_5_kinds));
-    CHECK(check_level(command(body), 6).has_value());
+    CHECK(check_level(command(body), 6).has_value() == (body.index() < level_6_kinds));
+    CHECK(check_level(command(body), 7).has_value());
   }
   const Status refused = check_level(command(SealBoots{}), 0);
   REQUIRE(refused.has_error());

@@ -372,7 +372,8 @@ struct TwoRuns : Managed {
     for (const int i : {1, 3}) batch.put(0, key(i), model[key(i)] = noise(60));
     batch.remove(0, key(2));
     model[key(2)] = "absent";
-    REQUIRE(db->commit_sync(std::move(batch), Durability::disk));
+    const auto committed = db->commit_sync(std::move(batch), Durability::disk);
+    REQUIRE(committed);
     REQUIRE(db->flush_sync());
     const std::vector<std::uint64_t> numbers = upkeep().table_files();
     REQUIRE(numbers.size() == 3);

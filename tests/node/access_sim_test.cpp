@@ -207,6 +207,7 @@ TEST_CASE("a staleness bound stops a node that is cut off, except for its metric
   CHECK(c.get(n3, token, "a").status == 503);
   CHECK(c.get(n3, token, "a").undecided());
   CHECK(c.as_admin(n3, HttpMethod::get, "/readyz").status == 503);
+  c.world.scheduler().run_for(1s);  // the gauge is as of the loop's last timer tick
   const std::string metrics = c.as_admin(n3, HttpMethod::get, "/metrics").body;
   CHECK(metrics.find("\nouro_auth_grants_current 0") != metrics.npos);
   c.world.network().heal();

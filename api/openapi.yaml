@@ -1659,7 +1659,16 @@ paths:
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/slow:
-    get: { operationId: get_slow, tags: [node], summary: Get the slowest recent requests, parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+    get:
+      operationId: get_slow
+      tags: [node]
+      summary: Get the slowest recent requests
+      description: Each event loop keeps the 32 slowest data requests of each of the last ten minutes. Watches and lock requests that wait are not listed.
+      parameters: [{ $ref: "#/components/parameters/node" }]
+      responses:
+        "200": { description: One document per node., content: { application/json: { schema: { $ref: "#/components/schemas/SlowRequests" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
   /v1/used-buckets:
     get:
       operationId: get_used_buckets
@@ -2834,6 +2843,42 @@ components:
       type: object
       required: [epoch, changed, what]
       properties: { epoch: { $ref: "#/components/schemas/Count" }, changed: { type: boolean }, what: { type: string } }
+    SlowRequests:
+      type: object
+      required: [as_of, nodes]
+      additionalProperties: true
+      properties:
+        as_of: { $ref: "#/components/schemas/Time" }
+        nodes: { type: array, items: { type: object, required: [node, stale], additionalProperties: true, properties: { node: { type: string }, as_of: { $ref: "#/components/schemas/Time" }, stale: { type: boolean }, error: { type: string }, requests: { type: array, items: { $ref: "#/components/schemas/SlowRequest" } } } } }
+    SlowRequest:
+      description: One request, or one page of a streamed scan or query. It holds no values. Fields that do not apply are omitted, and a node older than 0.7.0 reports only the key and the required fields.
+      type: object
+      required: [at, op, bucket, time_us, outcome]
+      properties:
+        at: { $ref: "#/components/schemas/Time" }
+        op: { type: string, description: "get, put, delete or scan. In a request with several operations, op, bucket, key and outcome describe the slowest." }
+        bucket: { type: string }
+        key: { type: string, description: Empty if the request names none. }
+        key_base64: { type: string, description: Replaces a key that is not UTF-8. }
+        time_us: { type: integer, description: From the arrival of the request until its response was ready. }
+        outcome: { type: string, description: "ok, refused, unavailable, timeout, overloaded or failed." }
+        method: { type: string }
+        route: { type: string, description: "Such as /v1/query/{bucket} or /v1/batch." }
+        action: { type: string, description: "The DynamoDB operation, such as Query." }
+        status: { type: integer }
+        index: { type: string }
+        fields: { type: array, items: { type: string }, description: Up to 16 fields that a query tested. }
+        examined: { type: integer, description: The keys that a scan or query read. }
+        operations: { type: integer, description: "The operations of a batch or the keys of a transaction, if there are several." }
+        request_bytes: { type: integer }
+        response_bytes: { type: integer, description: Before compression. }
+        address: { type: string, description: The client's address and port. }
+        user: { type: string }
+        user_agent: { type: string }
+        request_id: { type: string }
+        trace: { type: string, description: A traceparent. }
+        stages_us: { type: object, additionalProperties: { type: integer }, description: "Time by stage. queue lasts until the first operation began, and coordinate until the last one ended. The others are parts of these: fair_share, memory, replica and storage." }
+        redacted: { type: boolean, description: Something that the user may not see was removed. }
     NodeDocuments:
       description: Assembled from each node's own report. A node that does not respond in time is marked stale and does not delay the response.
       type: object

@@ -4,6 +4,10 @@
 #include "runtime/clock.hpp"
 #include "runtime/trace.hpp"
 
+#include <array>
+#include <string_view>
+#include <utility>
+
 namespace ouro::kv {
 
 /// Of one request, from its arrival to its answer. Whoever asks owns it, and keeps it until then.
@@ -17,5 +21,14 @@ struct Journey {
   Duration replica{};     ///< There and back, of the last replica that the answer waited for.
   Duration storage{};     ///< Reading or durably writing, where it was coordinated.
 };
+
+/// The durations of a Journey, by their names in /v1/slow and the log.
+inline constexpr auto journey_stages =
+    std::to_array<std::pair<std::string_view, Duration Journey::*>>({
+        {"queue", &Journey::queue},
+        {"coordinate", &Journey::coordinate},
+        {"replica", &Journey::replica},
+        {"storage", &Journey::storage},
+    });
 
 }  // namespace ouro::kv

@@ -5,6 +5,7 @@
 #include "kv/scan/lister.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -29,6 +30,9 @@ struct EncodedPage {
   bool more = false;
   std::string cursor;                 ///< If `more`.
   std::vector<std::string> missed{};  ///< As kv::Listing::missed.
+  std::uint64_t examined = 0;         ///< Of a query: the keys that it tested.
+  kv::Journey journey{};              ///< The stages that the source measured.
+  std::string warning{};              ///< Why nothing was found, if that looks like a mistake.
 };
 
 /// Sets Ouro-Missed, unless `missed` is empty.

@@ -1644,7 +1644,14 @@ paths:
       responses: *open
 
   /v1/overview:
-    get: { operationId: get_overview, tags: [node], summary: Get an overview of the cluster, responses: *open }
+    get:
+      operationId: get_overview
+      tags: [node]
+      summary: Get an overview of the cluster
+      responses:
+        "200": { description: The overview., content: { application/json: { schema: { $ref: "#/components/schemas/Overview" } } } }
+        4XX: { $ref: "#/components/responses/Problem" }
+        5XX: { $ref: "#/components/responses/Problem" }
   /v1/events:
     get:
       operationId: get_events
@@ -2879,6 +2886,55 @@ components:
         trace: { type: string, description: A traceparent. }
         stages_us: { type: object, additionalProperties: { type: integer }, description: "Time by stage. queue lasts until the first operation began, and coordinate until the last one ended. The others are parts of these: fair_share, memory, replica and storage." }
         redacted: { type: boolean, description: Something that the user may not see was removed. }
+    ReplicationState:
+      description: The first that applies. A partition is an arc or a shard. "single" means that all replicas are current, but no partition has more than one.
+      enum: [unavailable, down, rebuilding, behind, unknown, moving, single, full]
+    Partitions:
+      description: The arcs of the ring, or the shards of one strong bucket.
+      type: object
+      required: [state, sentence, total, current, unavailable, replicas]
+      properties:
+        state: { $ref: "#/components/schemas/ReplicationState" }
+        sentence: { type: string }
+        total: { $ref: "#/components/schemas/Count" }
+        current: { $ref: "#/components/schemas/Count", description: The partitions whose replicas are all current. }
+        unavailable: { type: array, items: { type: integer }, description: The partitions in which some requests fail. }
+        replicas:
+          description: The replicas that are not current, by node and state.
+          type: array
+          items:
+            type: object
+            required: [node, state, partitions]
+            properties:
+              node: { type: string }
+              state: { enum: [moving, unknown, behind, rebuilding, down] }
+              partitions: { type: array, items: { type: integer } }
+    Overview:
+      type: object
+      additionalProperties: true
+      properties:
+        replication:
+          description: Which replicas have every write that is older than a few seconds. The top-level "arcs" only counts replicas that are up. From release 0.7.0.
+          type: object
+          required: [state, sentence, arcs, shards]
+          properties:
+            state: { $ref: "#/components/schemas/ReplicationState" }
+            sentence: { type: string }
+            arcs: { $ref: "#/components/schemas/Partitions" }
+            shards: { type: object, description: By strong bucket., additionalProperties: { $ref: "#/components/schemas/Partitions" } }
+        read_repairs: { $ref: "#/components/schemas/Count", description: "Summed over the nodes that responded, since each started." }
+        hints:
+          type: object
+          additionalProperties: true
+          properties:
+            paused: { type: boolean }
+            targets: { type: object, additionalProperties: { type: object, additionalProperties: true, properties: { remaining_seconds: { type: integer, description: Present while the target's hints are draining. } } } }
+        transfers:
+          type: object
+          additionalProperties: true
+          properties:
+            change: { type: string, description: 'While a topology change runs: what it does, such as "n4 is joining".' }
+            total_arcs: { $ref: "#/components/schemas/Count", description: 'The arcs that this change moves, of which "arcs" are left.' }
     NodeDocuments:
       description: Assembled from each node's own report. A node that does not respond in time is marked stale and does not delay the response.
       type: object

@@ -33,6 +33,8 @@ struct Resources {
   std::uint64_t request_bodies = 0;          ///< Reserved for large request bodies.
   std::uint64_t request_bodies_waiting = 0;  ///< Number of requests that wait for that memory.
   std::uint64_t log_lines_dropped = 0;
+  std::uint64_t syncs = 0;    ///< Number of file syncs since the start.
+  std::uint64_t sync_us = 0;  ///< Their total time.
 
   /// A certificate file in use. Of several certificates in it, the one that expires first.
   struct Certificate {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <system_error>
 #include <utility>
 
@@ -169,12 +170,21 @@ void PosixWritableFile::zero_ahead() {
     small_syncs_ = 0;
 }
 
+SyncTotals& sync_totals() {
+  static SyncTotals totals;
+  return totals;
+}
+
 Status PosixWritableFile::sync() {
   unsynced_appends_ = 0;
   zero_ahead();
+  const auto began = std::chrono::steady_clock::now();
   // Not repeated on failure: the kernel may have dropped the bytes it could not write, and would
   // then report success.
   if (::fdatasync(file_.get()) != 0) return system_error(errno, "sync", path_);
+  const auto took = std::chrono::steady_clock::now() - began;
+  sync_totals().microseconds += static_cast<std::uint64_t>(took / std::chrono::microseconds(1));
+  ++sync_totals().count;
   return {};
 }
 

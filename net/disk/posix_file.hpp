@@ -15,6 +15,13 @@ namespace ouro::net {
 /// "write /data/1.wal: No space left on device", with the code that fits `number` (an errno).
 Error system_error(int number, std::string_view operation, const std::string& path);
 
+/// The file syncs of this process, and the time that they took. Any thread.
+struct SyncTotals {
+  std::atomic<std::uint64_t> count{0};
+  std::atomic<std::uint64_t> microseconds{0};
+};
+SyncTotals& sync_totals();
+
 /// Owns an open file descriptor.
 class FileDescriptor {
  public:

@@ -1,6 +1,6 @@
 // How did the node do a moment ago, and some hours ago?
 //
-// Pure. Kept in memory only, some 500 KB: for longer there is /metrics and Prometheus.
+// Pure. Kept in memory only, some 700 KB: for longer there is /metrics and Prometheus.
 #pragma once
 
 #include <array>
@@ -37,12 +37,44 @@ enum class Series : std::uint8_t {
   cpu,
   loop_lag_us,
   region_lag_us,  ///< Behind the region that the node lags most.
+  scan_p99_us,
+  scanned_keys,
+  sync_us,           ///< The mean time of a file sync.
+  compaction_bytes,  ///< Written by all databases.
+  storage_pressure,  ///< From 0 to 1, of the database that has most.
+  queue_p99_us,
 };
 constexpr auto series_names = std::to_array<std::string_view>({
-    "get",         "put",        "delete",       "scan",         "get_p50_us",  "get_p99_us",
-    "get_p999_us", "put_p50_us", "put_p99_us",   "put_p999_us",  "failures",    "indeterminate",
-    "refusals",    "siblings",   "read_repairs", "hints_stored", "hints",       "hints_bytes",
-    "transfers",   "disk_free",  "resident",     "cpu",          "loop_lag_us", "region_lag_us",
+    "get",
+    "put",
+    "delete",
+    "scan",
+    "get_p50_us",
+    "get_p99_us",
+    "get_p999_us",
+    "put_p50_us",
+    "put_p99_us",
+    "put_p999_us",
+    "failures",
+    "indeterminate",
+    "refusals",
+    "siblings",
+    "read_repairs",
+    "hints_stored",
+    "hints",
+    "hints_bytes",
+    "transfers",
+    "disk_free",
+    "resident",
+    "cpu",
+    "loop_lag_us",
+    "region_lag_us",
+    "scan_p99_us",
+    "scanned_keys",
+    "sync_us",
+    "compaction_bytes",
+    "storage_pressure",
+    "queue_p99_us",
 });
 
 class Row {

@@ -19,6 +19,7 @@ double microseconds(std::uint64_t nanoseconds) { return static_cast<double>(nano
 void add(Readings& sum, const kv::Statistics& loop) {
   for (const Operation operation : operations) {
     sum.latency[operation] += loop.latency[operation][kv::Stage::coordinate].counts();
+    sum.queue_wait += loop.latency[operation][kv::Stage::queue].counts();
     for (const Ended ended : {Ended::ok, Ended::refused})
       sum.operations[operation] += loop.operations[operation][ended].value();
     for (const Ended ended : {Ended::unavailable, Ended::timeout, Ended::overloaded, Ended::failed})
@@ -28,6 +29,7 @@ void add(Readings& sum, const kv::Statistics& loop) {
   sum.loop_lag += loop.loop_lag.counts();
   for (std::size_t i = 0; i < loop.refusals.size; ++i)
     sum.refusals += loop.refusals[static_cast<kv::Refusal>(i)].value();
+  sum.scanned_keys += loop.scanned_keys.value();
   sum.siblings += loop.siblings_created.value();
   for (std::size_t i = 0; i < loop.read_repairs.size; ++i)
     sum.read_repairs += loop.read_repairs[static_cast<kv::RepairReason>(i)].value();
@@ -59,7 +61,18 @@ Speed speed_of(const Readings& from, const Readings& to, Operation operation) {
 
 double rate_of(const Readings& from, const Readings& to, std::uint64_t Readings::*count) {
   const double seconds = seconds_between(from, to);
-  return seconds > 0 ? static_cast<double>(to.*count - from.*count) / seconds : 0;
+  // The counts of a database start again when it is reopened.
+  if (seconds <= 0 || to.*count < from.*count) return 0;
+  return static_cast<double>(to.*count - from.*count) / seconds;
+}
+
+double p99_us(const Readings& from, const Readings& to, HistogramCounts Readings::*times) {
+  return microseconds((to.*times).since(from.*times).percentile(0.99));
+}
+
+double mean_sync_us(const Readings& from, const Readings& to) {
+  const double syncs = rate_of(from, to, &Readings::syncs);
+  return syncs > 0 ? rate_of(from, to, &Readings::sync_us) / syncs : 0;
 }
 
 double loop_lag_us(const Readings& from, const Readings& to) {

@@ -18,13 +18,18 @@ struct Readings {
   kv::By<kv::Operation, std::uint64_t> operations{};  ///< All but the failures.
   kv::By<kv::Operation, HistogramCounts> latency{};   ///< What clients waited for.
   HistogramCounts loop_lag{};
-  std::uint64_t failures = 0;  ///< Operations that ended badly, and not by the client's fault.
+  HistogramCounts queue_wait{};  ///< Of all operations.
+  std::uint64_t failures = 0;    ///< Operations that ended badly, and not by the client's fault.
   std::uint64_t indeterminate = 0;
   std::uint64_t refusals = 0;
   std::uint64_t siblings = 0;
   std::uint64_t read_repairs = 0;
   std::uint64_t hints_stored = 0;
   std::uint64_t hints_dropped = 0;
+  std::uint64_t scanned_keys = 0;
+  // The loops do not count these; the Recorder adds them.
+  std::uint64_t syncs = 0, sync_us = 0;
+  std::uint64_t compaction_bytes = 0;
 };
 Readings take_readings(const std::vector<const kv::Statistics*>& loops, Instant now);
 
@@ -37,6 +42,12 @@ Speed speed_of(const Readings& from, const Readings& to, kv::Operation operation
 
 /// How often a second a count grew between two readings.
 double rate_of(const Readings& from, const Readings& to, std::uint64_t Readings::*count);
+
+/// The 99th percentile of the times that were recorded between two readings.
+double p99_us(const Readings& from, const Readings& to, HistogramCounts Readings::*times);
+
+/// 0 if there was no sync.
+double mean_sync_us(const Readings& from, const Readings& to);
 
 /// The latest that any loop was.
 double loop_lag_us(const Readings& from, const Readings& to);

@@ -88,6 +88,8 @@ Task<void> Recorder::tick() {
 void Recorder::take_resources() {
   const double before = vitals_.resources.cpu_seconds;
   vitals_.resources = instruments_.resources();
+  readings_.back().syncs = vitals_.resources.syncs;
+  readings_.back().sync_us = vitals_.resources.sync_us;
   if (readings_.size() < 2) return;
   const Duration passed = readings_.back().at - readings_[readings_.size() - 2].at;
   const double seconds = std::chrono::duration<double>(passed).count();
@@ -96,9 +98,12 @@ void Recorder::take_resources() {
 
 void Recorder::look_at_storage(const strong::Report& shards) {
   std::string problem;
+  storage_pressure_ = 0;
   for (const Instruments::Database& database : instruments_.all_databases(shards)) {
     const engine::Pressure pressure = database.db.pressure();
     if (pressure.permille >= full) problem = pressure.reason;
+    storage_pressure_ = std::max(storage_pressure_, static_cast<double>(pressure.permille) / full);
+    readings_.back().compaction_bytes += database.db.stats().compaction_bytes_written;
   }
   // Full memtables are written out within a moment: that is load, not a problem.
   full_ticks_ = problem.empty() ? 0 : full_ticks_ + 1;
@@ -179,6 +184,12 @@ void Recorder::add_row() {
   for (const RegionLink& link : vitals_.region_links)
     region_lag = std::max(region_lag, link.lag.value_or(Duration()));
   row[Series::region_lag_us] = std::chrono::duration<double, std::micro>(region_lag).count();
+  row[Series::scan_p99_us] = vitals_.speed[Operation::scan].p99_us;
+  row[Series::scanned_keys] = rate(&Readings::scanned_keys);
+  row[Series::sync_us] = mean_sync_us(readings_.front(), to);
+  row[Series::compaction_bytes] = rate(&Readings::compaction_bytes);
+  row[Series::storage_pressure] = storage_pressure_;
+  row[Series::queue_p99_us] = p99_us(readings_.front(), to, &Readings::queue_wait);
   vitals_.row = row;
   history_.add(vitals_.now / 1'000'000, row);
 }

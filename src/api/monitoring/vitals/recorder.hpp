@@ -45,6 +45,7 @@ class Recorder {
   std::deque<std::uint64_t> dropped_;  // hints, all told, at the ends of the last minutes
   std::uint64_t ticks_ = 0;
   double cores_used_ = 0;
+  double storage_pressure_ = 0;
   std::size_t full_ticks_ = 0;  // for so long no writes were taken
   Vitals vitals_;
   Published<Vitals> published_;

@@ -65,6 +65,7 @@ struct Instruments {
   std::function<strong::Report()> shards = [] { return strong::Report(); };  ///< Any thread.
   const security::AccessControl* access = nullptr;
   NodeUsage* usage = nullptr;
+  const Histogram* read_waits = nullptr;  ///< See ReadPool::waits().
   /// Around this node's broken links. Any thread.
   std::function<std::vector<cluster::Route>()> routes = [] {
     return std::vector<cluster::Route>();

@@ -139,6 +139,8 @@ class Core {
   NodeId leader() const { return leader_; }
   Index commit() const { return hard_.commit; }
   Index applied() const { return applied_; }
+  /// Of a leader's uncommitted entries.
+  std::size_t pending_bytes() const { return pending_bytes_; }
   const HardState& hard() const { return hard_; }
   const Log& log() const { return log_; }
   /// Empty unless this node leads.

@@ -23,6 +23,9 @@ strong_hot = {
     'service/page_rounds.cpp',
     'service/routing_service.cpp',
     'service/shard_client.cpp',
+    'host/leader_calls.cpp',
+    'host/link_window.cpp',
+    'host/shard_links.cpp',
   ),
   'strong_leader': files(
     'leader/index/index_builder.cpp',

@@ -4,13 +4,12 @@
 #include "base/feature.hpp"
 #include "engine/maintenance.hpp"
 #include "engine/reserve.hpp"
-#include "kv/flow/governor.hpp"
-#include "runtime/bulk_call.hpp"
 #include "runtime/on_lane.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
-#include "strong/host/leader_term.hpp"
+#include "strong/host/leader_calls.hpp"
 #include "strong/host/log_stream.hpp"
+#include "strong/host/shard_links.hpp"
 #include "strong/host/shard_sizes.hpp"
 #include "strong/host/snapshot_receiver.hpp"
 #include "strong/host/value_repair.hpp"
@@ -22,23 +21,12 @@
 namespace ouro::strong {
 namespace {
 
-/// Longer than the transport needs to detect a dead connection, because a timeout makes the leaders
-/// send everything that is in flight again.
-constexpr Duration bundle_idle_timeout = std::chrono::seconds(10);
-/// A peer whose last bundle took longer is congested, and gets only one in `heartbeat_thinning`
-/// periodic heartbeats. Each heartbeat to a follower that lags also causes a probe, so at the full
-/// rate they can keep a narrow link saturated after its load has ended.
-constexpr Duration congested_round_trip = std::chrono::milliseconds(500);
+/// A congested peer gets only one in so many periodic heartbeats.
 constexpr unsigned heartbeat_thinning = 3;
 static_assert(3 * heartbeat_thinning * shard_heartbeat_ticks <= shard_election_ticks);
 static_assert(3 * kv::BatchPacer::pause_max <= shard_election_ticks * host_tick);
-/// Behind so many bytes, a heartbeat might wait for longer than an election timeout.
-constexpr std::size_t bypass_bytes_min = std::size_t{256} << 10;
 constexpr unsigned ticks_per_report = 5;
 constexpr unsigned ticks_per_measurement = 20;
-// A message is cut at either limit.
-constexpr std::size_t bundle_bytes_max = std::size_t{4} << 20;
-constexpr std::size_t bundle_heads_max = 4096;
 constexpr std::size_t log_share_min = std::size_t{16} << 10;
 constexpr std::size_t log_share_max = std::size_t{16} << 20;
 /// How much of the engine's reserve a loop may use for the entries of shards that admit new
@@ -59,39 +47,6 @@ std::ptrdiff_t first_writer(Instant now, std::size_t count) {
   const auto tick = static_cast<std::uint64_t>((now - Instant{}) / host_tick);
   return count == 0 ? 0 : static_cast<std::ptrdiff_t>((tick * fibonacci_multiplier >> 32) % count);
 }
-
-/// Where a request waits for its machine.
-struct PendingCall {
-  std::unique_ptr<Timer> timer;
-  std::optional<Result<SharedBytes>> result;
-};
-
-/// Ends the wait with an unknown outcome if the machine drops it without a response.
-class CallResponder {
- public:
-  explicit CallResponder(std::shared_ptr<PendingCall> call) : call_(std::move(call)) {}
-  CallResponder(CallResponder&&) = default;
-  CallResponder& operator=(CallResponder&&) = delete;
-  ~CallResponder() {
-    if (call_) (*this)(Error{ErrorCode::connection_lost, "the shard's leader lost its term"});
-  }
-
-  void operator()(Result<SharedBytes> result) {
-    const std::shared_ptr<PendingCall> call = std::move(call_);
-    if (!call || !call->timer) return;
-    call->result.emplace(std::move(result));
-    call->timer->wake();
-  }
-
- private:
-  std::shared_ptr<PendingCall> call_;
-};
-
-struct OpenBundle {
-  PacketBundle bundle;
-  std::vector<ShardId> shards;
-  std::size_t bytes = 0, heads = 0;
-};
 
 /// Whether the replica of a node with a full disk has only elections, deletes or a drop to log. A
 /// leader admits no new values if its own disk is full, or if its majority needs a full one. These
@@ -120,11 +75,20 @@ Host::Host(HostParts parts, std::size_t index, std::size_t loops)
     : context_(std::move(parts)),
       replicas_(
           context_, [index, loops](ShardId id) { return loop_of_shard(id, loops) == index; },
-          [this] { start_ticking(); }) {
+          [this] { start_ticking(); }),
+      links_(std::make_unique<ShardLinks>(context_, replicas_,
+                                          [this] {
+                                            if (links_->has_queued() || calls_->has_waiting())
+                                              request_turn({});
+                                          })),
+      calls_(std::make_unique<LeaderCalls>(context_, replicas_, *links_)) {
+  context_.logged = [this](ShardId id, std::size_t bytes) { calls_->logged(id, bytes); };
   context_.request_turn = [this](ShardId id) { request_turn(id); };
   published_leaders_.publish(std::make_shared<const std::map<ShardId, NodeId>>());
   report_.publish(std::make_shared<const Report>());
 }
+
+Host::~Host() = default;
 
 void Host::attach(HostStorage storage) {
   check(context_.router != nullptr && context_.governor != nullptr && storage.data != nullptr);
@@ -143,6 +107,7 @@ bool Host::retire() {
 Task<void> Host::close() {
   context_.closing = true;
   replicas_.detach();
+  calls_->admit_waiting();
   if (timer_) timer_->wake();
   co_await context_.nursery.close();
 }
@@ -158,7 +123,7 @@ void Host::start_ticking() {
 Task<void> Host::run() {
   Instant next = context_.now();
   for (unsigned ticks = 0; !context_.closing && replicas_.has_work(); ++ticks) {
-    bypassed_.clear();
+    links_->tick();
     look_at_disk();
     if (context_.is_full()) evict_stale_replicas();
     for (const auto& [id, replica] : replicas_.running()) {
@@ -200,7 +165,8 @@ void Host::look_at_disk() {
   const bool full = context_.is_full();
   if (!full) reserve_used_ = 0;
   context_.declines = full || retiring_;
-  reports_full_ = full && context_.parts.metadata.view()->supports(Feature::full_disk_reports);
+  context_.reports_full =
+      full && context_.parts.metadata.view()->supports(Feature::full_disk_reports);
 }
 
 // `data` does not see the writes of shards, and by itself measures only once a second.
@@ -235,12 +201,16 @@ void Host::request_turn(ShardId id) {
 }
 
 void Host::turn(bool thin) {
+  if (context_.closing) return;
+  calls_->admit_waiting();
   std::vector<std::shared_ptr<Replica>> replicas;
   for (const ShardId id : std::exchange(due_, {}))
     if (Replica* const replica = replicas_.find(id))
       replicas.push_back(replica->shared_from_this());
   for (const auto& replica : replicas) replica->advance();
-  send_packets(replicas, thin);
+  links_->send_packets(replicas, thin);
+  calls_->proposed();
+  if (replicas.empty()) return;  // a loop that only forwards writes has no storage
   std::ranges::rotate(replicas, replicas.begin() + first_writer(context_.now(), replicas.size()));
   write(replicas);
   publish_leaders(replicas);
@@ -313,74 +283,8 @@ void Host::finish_write(const Status& outcome) {
   }
 }
 
-void Host::send_packets(const std::vector<std::shared_ptr<Replica>>& replicas, bool thin) {
-  std::map<NodeId, OpenBundle> bundles;
-  std::map<NodeId, PacketBundle> bypasses;
-  const auto flush = [this](NodeId to, OpenBundle& open) {
-    open.bundle.declines = context_.declines;
-    open.bundle.full = reports_full_;
-    context_.nursery.spawn(send(to, to_message(open.bundle), std::move(open.shards)));
-    open = {};
-  };
-  for (const auto& replica : replicas)
-    for (raft::Packet& packet : replica->take_packets()) {
-      const NodeId to = packet.to;
-      if (thin && packet.kind == raft::PacketKind::heartbeat && congested_peers_.contains(to))
-        continue;
-      OpenBundle& open = bundles[to];
-      open.heads += 1 + packet.entries.size();
-      for (const raft::Entry& entry : packet.entries) open.bytes += entry.data.size();
-      if (open.shards.empty() || open.shards.back() != replica->id())
-        open.shards.push_back(replica->id());
-      const RetentionAdvice retention = replica->retention_for(packet);
-      open.bundle.packets.push_back({replica->id(), std::move(packet), replica->advice_for(to),
-                                     retention, replica->is_incomplete()});
-      if (const ShardPacket& added = open.bundle.packets.back();
-          needs_bypass(added.id, added.packet))
-        bypasses[to].packets.push_back(added);
-      if (open.bytes >= bundle_bytes_max || open.heads >= bundle_heads_max) flush(to, open);
-    }
-  for (auto& [to, open] : bundles)
-    if (!open.shards.empty()) flush(to, open);
-  for (auto& [to, bundle] : bypasses) send_bypass(to, std::move(bundle));
-}
-
-// At most once a tick for each shard and peer, because reads cause heartbeats too.
-bool Host::needs_bypass(ShardId id, const raft::Packet& packet) {
-  if (packet.kind != raft::PacketKind::heartbeat &&
-      packet.kind != raft::PacketKind::heartbeat_answer)
-    return false;
-  return bytes_in_flight_[packet.to] >= bypass_bytes_min && bypassed_.emplace(packet.to, id).second;
-}
-
-// These are copies, because the foreground lane can be blocked too. Raft tolerates duplicates and
-// reordering, and the originals report a failure.
-void Host::send_bypass(NodeId to, PacketBundle bundle) {
-  bundle.declines = context_.declines;
-  bundle.full = reports_full_;
-  loop().peers().send(to, PeerLane::foreground, to_message(bundle),
-                      context_.now() + shard_election_ticks * host_tick,
-                      [](const Result<Message>&) {});
-}
-
-Task<void> Host::send(NodeId to, Message message, std::vector<ShardId> shards) {
-  const Instant sent = context_.now();
-  const std::size_t bytes = message.attachment_size();
-  bytes_in_flight_[to] += bytes;
-  auto call =
-      call_bulk(loop().peers(), loop().clock(),
-                {to, PeerLane::consensus, bundle_idle_timeout, [this] { return context_.closing; }},
-                std::move(message));
-  const Result<Message> reply = co_await std::move(call);
-  bytes_in_flight_[to] -= bytes;
-  if (reply) set_membership(congested_peers_, to, context_.now() - sent > congested_round_trip);
-  // After busy the earlier packets still arrive, and the follower reports the gap behind them.
-  if (reply || reply.error().code == ErrorCode::busy) co_return;
-  for (const ShardId id : shards)
-    if (Replica* const replica = replicas_.find(id)) replica->core().unreachable(to);
-}
-
 void Host::deliver(NodeId from, PacketBundle bundle) {
+  if (bundle.packets.empty()) return;  // it only measures the link
   set_membership(context_.declining_peers, from, bundle.declines);
   set_membership(context_.full_peers, from, bundle.full);
   for (auto& [id, packet, advice, retention, incomplete] : bundle.packets)
@@ -391,28 +295,8 @@ void Host::deliver(NodeId from, PacketBundle bundle) {
     }
 }
 
-Task<ShardReply> Host::serve(ShardCall call, Instant deadline) {
-  const Replica* const replica = replicas_.find(call.id);
-  LeaderTerm* const term = replica != nullptr ? replica->serving_term() : nullptr;
-  if (term == nullptr)
-    co_return ShardReply{Error{ErrorCode::not_leader, "this node does not lead the shard"},
-                         replica != nullptr ? replica->leader() : raft::no_node};
-  ++context_.counters.requests;
-  const auto pending = std::make_shared<PendingCall>();
-  pending->timer = loop().clock().make_timer();
-  const Instant began = context_.now();
-  const RequestClass kind =
-      term->machine().serve(std::move(call.request), deadline, CallResponder(pending));
-  while (!pending->result && context_.now() < deadline)
-    co_await pending->timer->wait_until(deadline);
-  pending->timer.reset();
-  if (kind != RequestClass::other) {
-    const kv::Served what = kind == RequestClass::write ? kv::Served::write : kv::Served::read;
-    const Instant now = context_.now();
-    context_.governor->served(what, now - began, now);
-  }
-  if (pending->result) co_return ShardReply{std::move(*pending->result)};
-  co_return ShardReply{Error{ErrorCode::timeout, "the shard's leader did not finish in time"}};
+Task<ShardReply> Host::call(NodeId leader, ShardCall request, Instant deadline) {
+  return calls_->call(leader, std::move(request), deadline);
 }
 
 Task<ShardReply> Host::receive(NodeId from, StreamChunk chunk) {

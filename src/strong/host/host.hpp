@@ -16,6 +16,9 @@
 
 namespace ouro::strong {
 
+class LeaderCalls;
+class ShardLinks;
+
 /// The data loop that runs a shard.
 constexpr std::size_t loop_of_shard(ShardId id, std::size_t loops) {
   return (std::size_t{id.bucket} + id.shard) % loops;
@@ -25,6 +28,7 @@ constexpr std::size_t loop_of_shard(ShardId id, std::size_t loops) {
 class Host {
  public:
   Host(HostParts parts, std::size_t index, std::size_t loops);
+  ~Host();
   /// Any thread.
   Loop& loop() const { return context_.parts.loop; }
   /// Call both before attach().
@@ -40,8 +44,8 @@ class Host {
   Task<void> close();
 
   void deliver(NodeId from, PacketBundle bundle);
-  /// Gives a request to the shard's machine, if this node leads it.
-  Task<ShardReply> serve(ShardCall call, Instant deadline);
+  /// See LeaderCalls::call().
+  Task<ShardReply> call(NodeId leader, ShardCall request, Instant deadline);
   Task<ShardReply> receive(NodeId from, StreamChunk chunk);
   Task<ShardReply> receive(MissedEntries entries);
   Task<ShardReply> read_row(RowRequest request);
@@ -65,33 +69,27 @@ class Host {
   void turn(bool thin = false);
   void write(const std::vector<std::shared_ptr<Replica>>& replicas);
   void finish_write(const Status& outcome);
-  void send_packets(const std::vector<std::shared_ptr<Replica>>& replicas, bool thin);
-  Task<void> send(NodeId to, Message message, std::vector<ShardId> shards);
-  bool needs_bypass(ShardId id, const raft::Packet& packet);
-  void send_bypass(NodeId to, PacketBundle bundle);
   void publish_leaders(const std::vector<std::shared_ptr<Replica>>& replicas);
   void publish_report();
 
   HostContext context_;
   ReplicaSet replicas_;
+  std::unique_ptr<ShardLinks> links_;
+  std::unique_ptr<LeaderCalls> calls_;
   std::set<ShardId> due_;         // for the next turn
   std::deque<Writes> writes_;     // in the engine, oldest first
   std::size_t reserve_used_ = 0;  // since the disk became full
   std::size_t previous_batch_size_ = 0;
-  std::set<NodeId> congested_peers_;
   std::map<ShardId, NodeId> leaders_;
   Published<std::map<ShardId, NodeId>> published_leaders_;
   Published<Report> report_;
   std::unique_ptr<Timer> timer_;
   std::size_t unmeasured_bytes_ = 0;  // written since the free space was measured
   bool measuring_space_ = false;
-  bool reports_full_ = false;  // to its peers
   bool ticking_ = false;
   bool measuring_ = false;
   bool turn_posted_ = false;
   bool retiring_ = false;
-  std::map<NodeId, std::size_t> bytes_in_flight_;  // of entries, on the consensus lane
-  std::set<std::pair<NodeId, ShardId>> bypassed_;  // in this tick
 };
 
 }  // namespace ouro::strong

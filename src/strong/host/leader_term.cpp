@@ -21,6 +21,10 @@ constexpr std::size_t merged_entry_bytes = std::size_t{512} << 10;
 constexpr Duration era_request_time = std::chrono::seconds(5);
 constexpr Duration split_report_interval = std::chrono::seconds(1);
 
+std::size_t size_in_entry(const RowChange& change) {
+  return change.key.size() + (change.value ? change.value->size() : 0) + 8;
+}
+
 /// Background writes also wait while flushes or merges are behind, so that they do not push the
 /// engine to where it rejects clients. The wait is bounded, so that they still progress.
 Task<void> await_background_turn(HostContext& host, std::size_t bytes) {
@@ -68,6 +72,9 @@ void LeaderTerm::request_turn() { host_.request_turn({facts_.first_era, facts_.s
 
 Ticket LeaderTerm::write(std::vector<RowChange> changes) {
   if (!stopped_) {
+    std::size_t bytes = 0;
+    for (const RowChange& change : changes) bytes += size_in_entry(change);
+    host_.logged(replica_.id(), bytes);
     waiting_.push_back(std::move(changes));
     request_turn();
   }
@@ -81,7 +88,7 @@ void LeaderTerm::cut_entry() {
   for (; writes < waiting_.size() && bytes < merged_entry_bytes; ++writes)
     for (const RowChange& change : waiting_[writes]) {
       changes.push_back(&change);
-      bytes += change.key.size() + (change.value ? change.value->size() : 0) + 8;
+      bytes += size_in_entry(change);
     }
   std::ranges::stable_sort(changes, {},
                            [](const RowChange* change) { return std::string_view(change->key); });

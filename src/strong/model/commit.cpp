@@ -101,7 +101,7 @@ bool RetryState::may_retry(const Failure& failure) {
   if (failure.code == FailureCode::expiry_unconfirmed) return ++overdue_ < overdue_attempts_max;
   if (failure.code == FailureCode::overloaded)
     return kind_ != Kind::read && failure.detail != throttled_detail &&
-           ++overloaded_ < overloaded_attempts_max;
+           failure.detail != backlog_detail && ++overloaded_ < overloaded_attempts_max;
   if (failure.code == FailureCode::storage && !failure.indeterminate)
     return ++unreadable_ < unreadable_attempts_max;
   if (!failure.indeterminate) return failure.code == FailureCode::no_leader;

@@ -2,6 +2,8 @@
 
 #include "base/fields.hpp"
 #include "strong/model/fields.hpp"
+#include "strong/model/plan.hpp"
+#include "strong/throttle.hpp"
 
 #include <array>
 #include <type_traits>
@@ -175,6 +177,24 @@ std::optional<ShardRequest> decode_shard_request(const SharedBytes& bytes, Split
   if (required == nullptr) return std::nullopt;
   *required = std::move(tables);
   return request;
+}
+
+bool is_write_request(const SharedBytes& bytes) {
+  const std::optional<ShardRequest> request = decode_shard_request(bytes);
+  const auto* const call = request ? std::get_if<TxnCall>(&*request) : nullptr;
+  return call != nullptr && traits_of(call->txn).writes;
+}
+
+bool is_lease_request(const SharedBytes& bytes) {
+  if (bytes.view().starts_with(table_request_mark)) return false;
+  const bool routed = bytes.view().starts_with(routed_request_mark);
+  FieldDecoder<> decoder(bytes.view().substr(routed ? 1 : 0));
+  if (Splits splits; routed) decoder(splits);
+  unsigned version = 0, kind = 0;
+  decoder(version, kind);
+  static const std::size_t first = ShardRequest(GrantCall()).index();
+  static const std::size_t last = ShardRequest(UnlockCall()).index();
+  return decoder.ok() && kind >= first && kind <= last;
 }
 
 ShardResponse decode_shard_response(const Result<SharedBytes>& result) {

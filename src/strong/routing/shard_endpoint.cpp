@@ -81,8 +81,9 @@ void ShardEndpoint::deliver(NodeId from, PacketBundle bundle) {
 
 Task<ShardReply> ShardEndpoint::serve(ShardCall call, Instant deadline) {
   Host& host = host_of(call.id);
-  if (&host == parts_.hosts[parts_.index].get()) return host.serve(std::move(call), deadline);
-  return on_executor(host.loop().executor(), host.serve(std::move(call), deadline));
+  Task<ShardReply> serving = host.call(parts_.self, std::move(call), deadline);
+  if (&host == parts_.hosts[parts_.index].get()) return serving;
+  return on_executor(host.loop().executor(), std::move(serving));
 }
 
 Task<ShardReply> ShardEndpoint::ask(NodeId node, Message request, Instant deadline) {

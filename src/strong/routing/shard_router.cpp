@@ -76,7 +76,7 @@ Task<Result<SharedBytes>> ShardRouter::call(ShardAddress to, SharedBytes request
     }
     Task<ShardReply> attempt = *node == parts.self
                                    ? endpoint_.serve(message, deadline)
-                                   : endpoint_.ask(*node, to_message(message), deadline);
+                                   : parts.hosts[parts.index]->call(*node, message, deadline);
     ShardReply reply = co_await std::move(attempt);
     if (reply.result) {
       if (last_leaders_.size() >= remembered_leaders_max) last_leaders_.clear();

@@ -49,7 +49,8 @@ Nemesis::Nemesis(Scheduler& scheduler, Network& network, Victims& victims,
       quality_(network.options().quality) {
   for (std::size_t i = 0; i < trouble_count; ++i) {
     const auto trouble = static_cast<Trouble>(i);
-    if (trouble >= Trouble::region_cut && sites().size() < 2) break;
+    const bool needs_sites = trouble >= Trouble::region_cut && trouble != Trouble::narrow_link;
+    if (needs_sites && sites().size() < 2) continue;
     const bool wanted = random_.one_in(2);
     if (wanted && !options_.never.contains(trouble)) enabled_.push_back(trouble);
   }
@@ -269,9 +270,19 @@ void Nemesis::region_cut(Trouble trouble) {
 }
 
 void Nemesis::narrow_link() {
-  const Site site = network_.site_of(pick());
+  const NodeId node = pick();
+  const Site site = network_.site_of(node);
   const std::uint64_t rate = std::uint64_t{8'000} << random_.below(5);
   const Duration time = draw(options_.trouble_least, options_.trouble_most);
+  if (sites().size() < 2) {
+    LinkQuality narrow = quality_;
+    narrow.bytes_per_second = 8 * rate;  // it also carries what stays within a site
+    for (const NodeId to : nodes_) {
+      network_.set_quality(node, to, narrow);
+      after(time, [this, node, to] { network_.set_quality(node, to, quality_); });
+    }
+    return note(Trouble::narrow_link, "from " + number(node));
+  }
   for (const Site other : sites()) {
     if (other == site) continue;
     network_.narrow_sites(site, other, rate, time);

@@ -31,7 +31,8 @@ enum class Trouble : std::uint8_t {
   region_cut,          ///< One site is cut off from one other or from all, in both directions.
   one_way_region_cut,  ///< The same in one direction.
   long_region_cut,     ///< One site is cut off from all others for a long time.
-  narrow_link,         ///< The links of one site have little bandwidth. May overlap with a cut.
+  /// The links of one site, or without sites of one node, are narrow. May overlap with a cut.
+  narrow_link,
 };
 constexpr std::size_t trouble_count = 16;
 std::string_view name(Trouble trouble);

@@ -154,8 +154,9 @@ TEST_CASE("every kind of trouble is chosen by some seed and left out by another"
     const Nemesis nemesis(cluster.scheduler, cluster.network, cluster, ids, seed);
     for (const Trouble trouble : nemesis.enabled()) ++chosen[trouble];
   }
-  // The nodes are in one site, so exactly the troubles before the region cuts occur.
-  CHECK(chosen.size() == static_cast<std::size_t>(Trouble::region_cut));
+  // The nodes are in one site, so all troubles but the three region cuts occur.
+  CHECK(chosen.size() == trouble_count - 3);
+  CHECK(chosen.contains(Trouble::narrow_link));
   for (const auto& [trouble, count] : chosen) {
     CAPTURE(name(trouble));
     CHECK(count < 40);

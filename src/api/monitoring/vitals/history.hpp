@@ -43,6 +43,8 @@ enum class Series : std::uint8_t {
   compaction_bytes,  ///< Written by all databases.
   storage_pressure,  ///< From 0 to 1, of the database that has most.
   queue_p99_us,
+  read_wait_p99_us,
+  loop_wait_p99_us,  ///< Of the steps that had to wait in the queue of their loop.
 };
 constexpr auto series_names = std::to_array<std::string_view>({
     "get",
@@ -75,6 +77,8 @@ constexpr auto series_names = std::to_array<std::string_view>({
     "compaction_bytes",
     "storage_pressure",
     "queue_p99_us",
+    "read_wait_p99_us",
+    "loop_wait_p99_us",
 });
 
 class Row {

@@ -30,6 +30,7 @@ struct Readings {
   // The loops do not count these; the Recorder adds them.
   std::uint64_t syncs = 0, sync_us = 0;
   std::uint64_t compaction_bytes = 0;
+  HistogramCounts read_wait{}, loop_wait{};
 };
 Readings take_readings(const std::vector<const kv::Statistics*>& loops, Instant now);
 

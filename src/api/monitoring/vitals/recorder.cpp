@@ -52,6 +52,10 @@ Recorder::Recorder(const Instruments& instruments, Loop& loop, NodeDocuments& do
 
 Task<void> Recorder::tick() {
   readings_.push_back(take_readings(instruments_.statistics, loop_.clock().now()));
+  if (instruments_.read_waits != nullptr)
+    readings_.back().read_wait = instruments_.read_waits->counts();
+  for (const Histogram* waits : instruments_.loop_waits)
+    readings_.back().loop_wait += waits->counts();
   if (readings_.size() > window + 1) readings_.pop_front();
   const std::vector<cluster::IncomingArc> incoming =
       co_await instruments_.administration.incoming();
@@ -190,6 +194,8 @@ void Recorder::add_row() {
   row[Series::compaction_bytes] = rate(&Readings::compaction_bytes);
   row[Series::storage_pressure] = storage_pressure_;
   row[Series::queue_p99_us] = p99_us(readings_.front(), to, &Readings::queue_wait);
+  row[Series::read_wait_p99_us] = p99_us(readings_.front(), to, &Readings::read_wait);
+  row[Series::loop_wait_p99_us] = p99_us(readings_.front(), to, &Readings::loop_wait);
   vitals_.row = row;
   history_.add(vitals_.now / 1'000'000, row);
 }

@@ -107,6 +107,9 @@ Signal SignalQueue::wait(std::chrono::milliseconds timeout) {
 
 bool ask_to_end(Pid pid) { return pid > 0 && ::kill(pid, SIGTERM) == 0; }
 bool kill_now(Pid pid) { return pid > 0 && ::kill(pid, SIGKILL) == 0; }
+bool set_frozen(Pid pid, bool frozen) {
+  return pid > 0 && ::kill(pid, frozen ? SIGSTOP : SIGCONT) == 0;
+}
 bool notify(Pid pid) { return pid > 0 && ::kill(pid, SIGUSR1) == 0; }
 
 std::vector<std::string> arguments_of(Pid pid) {

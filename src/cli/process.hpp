@@ -44,6 +44,8 @@ class SignalQueue {
 /// False when there is no such process any more, or it is not ours.
 bool ask_to_end(Pid pid);
 bool kill_now(Pid pid);
+/// Sends SIGSTOP or SIGCONT.
+bool set_frozen(Pid pid, bool frozen);
 bool notify(Pid pid);  ///< SIGUSR1
 
 /// The arguments a running process was started with, program name first; empty if there is none.

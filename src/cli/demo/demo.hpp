@@ -9,10 +9,10 @@
 
 namespace ouro::cli {
 
-/// `ouro demo kill|start NODE`, `ouro demo cut [REGION]`, `ouro demo restore` and `ouro demo
-/// status`.
+/// `ouro demo kill|start|freeze|thaw NODE`, `ouro demo cut [REGION]`, `ouro demo restore` and `ouro
+/// demo status`.
 struct DemoControlCommand {
-  enum class What { kill, start, status, cut, restore } what = What::status;
+  enum class What { kill, start, freeze, thaw, status, cut, restore } what = What::status;
   std::string node;  ///< Or a region.
   std::string dir = "./ouro-demo";
   bool json = false;

@@ -78,10 +78,15 @@ bool wait_for(FileSystem& files, const std::string& dir, std::chrono::millisecon
   return false;
 }
 
-Status kill_member(FileSystem& files, const std::string& dir, const DemoState::Member& member) {
+Status require_running(const std::string& dir, const DemoState::Member& member) {
   if (member.pid == 0 || !runs(member.pid, "serve", node_config_file(dir, member.name)))
     return invalid(member.name + " is not running: start it with " +
                    shell_command({invoked_as(), "demo", "start", member.name, "--dir", dir}));
+  return {};
+}
+
+Status kill_member(FileSystem& files, const std::string& dir, const DemoState::Member& member) {
+  if (Status running = require_running(dir, member); !running) return running;
   if (!kill_now(member.pid))
     return Error{ErrorCode::denied, fmt::format("cannot kill pid {}", member.pid)};
   const bool noticed = wait_for(files, dir, kill_max, [&member](DemoState& state) {
@@ -148,6 +153,25 @@ Status kill_or_start(FileSystem& files, const std::string& dir, DemoState& state
   if (kills) return {};
   for (const DemoState::Member& member : *members)
     if (const Status started = await_start(files, dir, member); !started) return started;
+  return {};
+}
+
+/// Unlike a restart, this keeps what a node holds in memory, such as a pause of anti-entropy.
+Status freeze_or_thaw(FileSystem& files, const std::string& dir, DemoState& state,
+                      const DemoControlCommand& command) {
+  const Result<std::vector<DemoState::Member>> members = find_members(state, command.node);
+  if (!members) return members.error();
+  const bool freezes = command.what == DemoControlCommand::What::freeze;
+  for (const DemoState::Member& member : *members) {
+    if (Status running = require_running(dir, member); !running) return running;
+    if (!set_frozen(member.pid, freezes))
+      return Error{ErrorCode::denied, fmt::format("cannot signal pid {}", member.pid)};
+    print_text(
+        fmt::format("{} {} (pid {})\n", freezes ? "froze" : "thawed", member.name, member.pid));
+    const auto noticed = [&](const DemoState& now) { return others_agree(now, member, !freezes); };
+    if (!wait_for(files, dir, start_max, noticed))
+      return Error{ErrorCode::timeout, "the other nodes have not noticed: see the logs in " + dir};
+  }
   return {};
 }
 
@@ -225,6 +249,8 @@ Status control(const DemoControlCommand& command) {
   }
   if (command.what == What::kill || command.what == What::start)
     return kill_or_start(files, dir, *state, command);
+  if (command.what == What::freeze || command.what == What::thaw)
+    return freeze_or_thaw(files, dir, *state, command);
   if (state->regions().empty())
     return invalid("the demo in " + dir +
                    " has no regions: start one with --regions eu,us and another --dir");
@@ -246,7 +272,8 @@ void add_demo_controls(CLI::App& group, Chosen& chosen, const std::shared_ptr<De
   const auto add = [&](What what, const std::string& word, const char* help) {
     const auto arguments = std::make_shared<DemoControlCommand>();
     arguments->what = what;
-    const bool has_node = what == What::kill || what == What::start;
+    const bool has_node =
+        what == What::kill || what == What::start || what == What::freeze || what == What::thaw;
     CLI::App& command =
         add_command(group, word, help, "  ouro demo " + word + (has_node ? " n2" : ""));
     if (has_node)
@@ -264,6 +291,8 @@ void add_demo_controls(CLI::App& group, Chosen& chosen, const std::shared_ptr<De
   };
   add(What::kill, "kill", "Kill a node immediately (kill -9)");
   add(What::start, "start", "Restart a stopped node");
+  add(What::freeze, "freeze", "Suspend a node (kill -STOP), and wait until the others notice");
+  add(What::thaw, "thaw", "Resume a frozen node");
   add(What::cut, "cut", "Cut the links between regions");
   add(What::restore, "restore", "Restore the links between regions");
   add(What::status, "status", "Show the nodes");

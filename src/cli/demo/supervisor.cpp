@@ -329,6 +329,14 @@ bool is_ready(const DemoState& state, const DemoState::Member& member) {
   return body_of(state, member, "/readyz").has_value();
 }
 
+bool others_agree(const DemoState& state, const DemoState::Member& member, bool reachable) {
+  return std::ranges::all_of(state.members, [&](const DemoState::Member& other) {
+    if (other.name == member.name || other.pid == 0 || state.separates(member, other)) return true;
+    const std::optional<std::string> body = body_of(state, other, "/v1/cluster");
+    return !body || (std::ranges::count(unreachable_members(*body), member.name) == 0) == reachable;
+  });
+}
+
 bool are_connected(const DemoState& state) {
   for (const DemoState::Member& member : state.members) {
     if (member.pid == 0) continue;

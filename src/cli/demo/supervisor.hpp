@@ -83,5 +83,8 @@ bool is_ready(const DemoState& state, const DemoState::Member& member);
 /// True when each node that runs reaches all the others that run and are not cut off. A node is
 /// ready before that, and what needs it as a second replica would be refused.
 bool are_connected(const DemoState& state);
+/// Whether the other nodes that respond and are not cut off agree that `member` is, or is not,
+/// reachable.
+bool others_agree(const DemoState& state, const DemoState::Member& member, bool reachable);
 
 }  // namespace ouro::cli

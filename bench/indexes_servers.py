@@ -35,17 +35,18 @@ class Server(abc.ABC):
     name: str
     queries: int  # in one round
     builds: int
+    prefix: Sequence[object] = ()  # of its command
 
     def __init__(self, directory: pathlib.Path) -> None:
-        directory.mkdir()
+        directory.mkdir(exist_ok=True)
         self.directory, self.port = directory, harness.free_ports(2)
         self.http = harness.Node(self.name, "127.0.0.1", self.port)
         self.process: subprocess.Popen[bytes] | None = None
 
     def launch(self, command: Sequence[object], **environment: str) -> None:
         with open(self.directory / "output", "ab") as output:
-            self.process = subprocess.Popen(list(map(str, command)), stdin=subprocess.DEVNULL, stdout=output,
-                                            stderr=output, env={**os.environ, **environment})
+            self.process = subprocess.Popen(list(map(str, [*self.prefix, *command])), stdin=subprocess.DEVNULL,
+                                            stdout=output, stderr=output, env={**os.environ, **environment})
         wait(self._has_started, f"{self.name} starts")
 
     def _has_started(self) -> bool:
@@ -117,10 +118,10 @@ class Ouro(Server):
 
     def __init__(self, directory: pathlib.Path, *flags: str) -> None:
         super().__init__(directory)
-        self.flags = flags
+        self.binary, self.flags = harness.OURO, flags
 
     def start(self) -> None:
-        self.launch([harness.OURO, "serve", "--data-dir", self.directory / "data", "--http-port", self.port,
+        self.launch([self.binary, "serve", "--data-dir", self.directory / "data", "--http-port", self.port,
                      "--peer-port", self.port + 1, *self.flags])
 
     def is_ready(self) -> bool:

@@ -54,12 +54,20 @@ executable('serve', 'serve/beast_server.cpp', 'serve/etcd_session.cpp', 'serve/m
   'serve/servers.cpp', 'serve/sessions.cpp', 'serve/strong_session.cpp',
   'serve/callgrind.cpp', 'serve/counter_restarts.cpp', 'serve/typed_load.cpp', 'serve/types.cpp',
   'serve/disk.cpp', 'serve/garage_session.cpp', 'serve/mongo_session.cpp', 'serve/replicated_peers.cpp', 'serve/routing.cpp',
-  'serve/ycsb.cpp', 'serve/ycsb_sessions.cpp',
+  'serve/ycsb.cpp', 'serve/ycsb_sessions.cpp', 'serve/core_waits.cpp',
   implicit_include_directories: false,
   link_depends: slow_clock, include_directories: here, dependencies: [client, boost, json, cli11])
 
 # The clock of `bench/growth month`.
 shared_module('fast_clock', 'fast_clock.cpp', gnu_symbol_visibility: 'default', dependencies: threads)
+
+# The disk of bench/cold.py and of the soak.
+disk_model = shared_module('disk_model', 'disk_model.cpp', implicit_include_directories: false,
+  include_directories: here, gnu_symbol_visibility: 'default', dependencies: threads)
+if get_option('b_sanitize') == 'none'  # Python cannot load a sanitized library
+  test('disk_model_test', python, args: ['-B', files('disk_model_test.py')],
+    depends: disk_model, suite: 'bench', kwargs: integration)
+endif
 
 # Measurements to run by hand, see the first lines of each source.
 if get_option('bench')

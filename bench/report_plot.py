@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 LEFT, TOP, WIDTH, HEIGHT, GAP = 70, 60, 660, 130, 60
-COLORS = ("#0072b2", "#009e73", "#d55e00", "#cc79a7")  # distinct also with color blindness
+COLORS = ("#0072b2", "#009e73", "#d55e00", "#cc79a7", "#555555")  # distinct also with color blindness
 
 
 class Chart(NamedTuple):
@@ -53,13 +53,15 @@ def draw(chart: Chart, top: int, times: Sequence[float]) -> Iterator[str]:
 
 
 def svg(charts: Sequence[Chart]) -> str:
-    """The charts have the same labels, and at most as many as there are COLORS."""
+    """The first chart has at most as many labels as there are COLORS. The others may lack its last ones."""
     times = linear_ticks(max(line[-1][0] for chart in charts for line in chart.lines.values()))
     parts = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{LEFT + WIDTH + 40}" '
              f'height="{TOP + len(charts) * (HEIGHT + GAP) - GAP // 2}" font-family="sans-serif" font-size="13">',
              '<rect width="100%" height="100%" fill="white"/>']
-    for index, label in enumerate(charts[0].lines):
-        parts.append(text(LEFT + 160 * index, 22, f"— {label}", color=COLORS[index]))
+    left = LEFT // 2
+    for label, color in zip(charts[0].lines, COLORS):
+        parts.append(text(left, 22, f"— {label}", color=color))
+        left += 7 * len(label) + 36
     for index, chart in enumerate(charts):
         parts.extend(draw(chart, TOP + index * (HEIGHT + GAP), times))
     return "\n".join([*parts, "</svg>\n"])

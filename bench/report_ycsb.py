@@ -8,7 +8,8 @@ from report_plot import Chart, svg
 from report_result import Result
 
 PEERS = {"mongodb_16x": "MongoDB, 16× cache", "mongodb": "MongoDB, equal cache"}
-SERVERS = {"eventual": "Ouro, eventual", "strong": "Ouro, strong", **PEERS}
+SERVERS = {"eventual": "Ouro, eventual", "plain": "Ouro, plain", "strong": "Ouro, strong", **PEERS}
+BUCKETS = {"eventual": "eventual buckets", "plain": "plain eventual values", "strong": "strong buckets"}
 WORKLOADS = (*"abcdef", "sustained")
 PLOT = "ycsb.svg"
 RECORD_BYTES = 1000  # of its values alone
@@ -76,8 +77,8 @@ def efficiency(result: Result, server: str, peer: str, letter: str) -> str:
 
 def summary(result: Result) -> str:
     return table(["Work per CPU second in YCSB", "Relative to", *"ABCDEF"],
-                 ([f"{server} buckets", title, *(efficiency(result, server, peer, letter) for letter in "abcdef")]
-                  for peer, title in PEERS.items() for server in ("eventual", "strong")))
+                 ([BUCKETS[server], title, *(efficiency(result, server, peer, letter) for letter in "abcdef")]
+                  for peer, title in PEERS.items() for server in BUCKETS))
 
 
 def tables(result: Result) -> str:
@@ -88,9 +89,13 @@ def tables(result: Result) -> str:
         return [spread(result, f"{name}/ops_per_s"), spread(result, f"{name}/cpu_us"),
                 *milliseconds(name, "p50", "p99"), number(result.median(f"{name}/peak_mib")), result.failures(name)]
 
+    def tail(name: str) -> str:
+        return f"{result.median(name):.2f}" if name in result.samples else "–"
+
     def sustained(name: str) -> list[object]:
         return [number(result.median(f"{name}/rate")), number(result.median(f"{name}/ops_per_s")),
                 *milliseconds(name, "p50", "p99", "longest_update"),
+                tail(f"{name}/tail/loop_wait"), tail(f"{name}/tail/machine/idle"),
                 number(max(result.samples[f"{name}/series/disk_ratio"])), result.failures(name)]
 
     parts = [summary(result), table(
@@ -99,6 +104,7 @@ def tables(result: Result) -> str:
          for letter in "abcdef" for server, title in servers_with(result, f"{letter}/cpu_us").items()))]
     if servers := servers_with(result, "sustained/series/seconds"):
         parts.append(table(["Sustained run", "Scheduled/s", "Served/s", "p50, ms", "p99, ms", "Longest write, ms",
+                            "Slowest 1%: a loop's wait for a core", "Slowest 1%: idle cores",
                             "Peak disk / live data", "Failed"],
                            ([title, *sustained(f"{server}/sustained")] for server, title in servers.items())))
         parts.append(f"![Throughput, p99 and disk use during the sustained run]({PLOT})")
@@ -110,11 +116,13 @@ def plot(result: Result) -> str:
     def lines(figure: str) -> dict[str, list[tuple[float, float]]]:
         return {title: list(zip(result.samples[f"{server}/sustained/series/seconds"],
                                 result.samples[f"{server}/sustained/series/{figure}"]))
-                for server, title in servers_with(result, "sustained/series/seconds").items()}
+                for server, title in servers_with(result, f"sustained/series/{figure}").items()}
     # A second without any response has no percentile.
     p99 = {title: [(at, value / 1000) for at, value in line if value] for title, line in lines("p99_us").items()}
     if not p99:
         return ""
-    return svg([Chart("Operations per second", lines("ops_per_s")),
-                Chart("p99 from the scheduled time, ms", p99, logarithmic=True),
-                Chart("Disk use / live data", lines("disk_ratio"))])
+    charts = [Chart("Operations per second", lines("ops_per_s")),
+              Chart("p99 from the scheduled time, ms", p99, logarithmic=True),
+              Chart("Largest share of the time that an event loop waited for a core", lines("loop_wait")),
+              Chart("Disk use / live data", lines("disk_ratio"))]
+    return svg([chart for chart in charts if chart.lines])

@@ -98,7 +98,7 @@ void add_types_options(CLI::App& app, Settings& settings, bool& types) {
 
 void add_ycsb_options(CLI::App& app, Settings& settings, bool& ycsb) {
   app.add_flag("--ycsb", ycsb,
-               "YCSB, as JSON. --servers: eventual, strong, mongodb, mongodb_16x. "
+               "YCSB, as JSON. --servers: eventual, plain, strong, mongodb, mongodb_16x. "
                "--workloads: a to f, sustained")
       ->excludes("--quick", "--profile", "--security", "--strong", "--production", "--peers",
                  "--guard", "--types");

@@ -53,6 +53,8 @@ std::vector<std::string> stat_of(pid_t pid) {
   return fields;
 }
 
+}  // namespace
+
 std::vector<pid_t> children_of(pid_t pid) {
   const std::string task = "/proc/" + std::to_string(pid) + "/task/" + std::to_string(pid);
   std::ifstream file(task + "/children");
@@ -60,8 +62,6 @@ std::vector<pid_t> children_of(pid_t pid) {
   for (pid_t child = 0; file >> child;) children.push_back(child);
   return children;
 }
-
-}  // namespace
 
 Process::Process(const std::vector<std::string>& arguments, const std::string& log) {
   std::vector<char*> words;

@@ -25,6 +25,9 @@ class Process {
   pid_t pid_ = -1;
 };
 
+/// Those that its main thread has started, oldest first.
+std::vector<pid_t> children_of(pid_t pid);
+
 /// CPU time that a process and its descendants have used so far, in seconds.
 double cpu_seconds_of(pid_t root);
 

@@ -1,5 +1,6 @@
 #include "bench/serve/ycsb.hpp"
 
+#include "bench/serve/core_waits.hpp"
 #include "bench/serve/disk.hpp"
 #include "bench/serve/replicated_peers.hpp"
 #include "bench/serve/routing.hpp"
@@ -12,6 +13,7 @@
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -45,6 +47,41 @@ client::OperationSource for_seconds(double count, client::OperationSource source
     return now < end ? next() : std::nullopt;
   };
 }
+
+/// When the operations of an open loop were due and when they ended, in seconds from the first.
+class Timeline {
+ public:
+  explicit Timeline(double rate) : rate_(rate) {}
+
+  double now() const { return std::chrono::duration<double>(Steady::now() - began_).count(); }
+
+  void start(const Operation& operation) {
+    if (started_ == 0) began_ = Steady::now();
+    due_.emplace(std::pair(operation.action, operation.key),
+                 static_cast<double>(started_++) / rate_);
+  }
+
+  /// Equal operations are taken to end in order.
+  void end(const Operation& operation) {
+    const auto oldest = due_.lower_bound({operation.action, operation.key});
+    ended_.emplace_back(oldest->second, now());
+    due_.erase(oldest);
+  }
+
+  std::span<const CoreWaits::Interval> slowest_percent() {
+    std::ranges::sort(ended_, {}, [](const auto& each) { return each.second - each.first; });
+    return std::span(ended_).last((ended_.size() + 99) / 100);
+  }
+
+ private:
+  using Steady = std::chrono::steady_clock;
+
+  double rate_;
+  Steady::time_point began_;
+  std::uint64_t started_ = 0;
+  std::multimap<std::pair<Action, std::uint64_t>, double> due_;
+  std::vector<CoreWaits::Interval> ended_;
+};
 
 /// The workloads of one loaded server. Borrows its arguments.
 class YcsbRun {
@@ -90,17 +127,33 @@ class YcsbRun {
     const double scheduled_seconds = 4 * static_cast<double>(settings_.keys) / *rate;
     client::LoadOptions options = options_for(2 * scheduled_seconds);
     options.rate = *rate;
+    Timeline timeline(*rate);
+    CoreWaits waits(children_of(running_.processes.front().pid()));
+    options.answered = [&](const Operation& operation) {
+      timeline.end(operation);
+      waits.sample(timeline.now());
+    };
     LoadResult earlier;
     options.progress = [&](const LoadResult& now) {
       if (now.seconds - earlier.seconds < 0.5) return;  // the first call comes at once
       add("sustained/series", interval(earlier, now, directory));
+      const CoreWaits::Interval second(earlier.seconds, now.seconds);
+      if (server_.is_ouro())
+        add("sustained/series", {{"loop_wait", longest_loop_wait(waits.shares({&second, 1}))}});
       earlier = now;
     };
-    Result<Figures> figures = measure(options, next);
+    Result<Figures> figures = measure(options, [&] {
+      const std::optional<Operation> operation = next();
+      if (operation) timeline.start(*operation);
+      return operation;
+    });
     if (!figures) return figures.error();
     (*figures)["rate"] = *rate;
     (*figures)["failed"] += static_cast<double>(end - updates);
     report("sustained", *figures);
+    const CoreWaits::Interval whole(0, earlier.seconds);
+    if (server_.is_ouro() && earlier.seconds > 0)
+      report_waits(waits.shares({&whole, 1}), waits.shares(timeline.slowest_percent()));
     return {};
   }
 
@@ -197,10 +250,21 @@ class YcsbRun {
   }
 
   void report(const std::string& workload, const Figures& figures) {
-    std::fprintf(stderr, "%s, %s: %.0f/s, %.0f us of CPU each, %.0f failed\n", server_.name.c_str(),
-                 workload.c_str(), figures.at("ops_per_s"), figures.at("cpu_us"),
-                 figures.at("failed"));
+    std::fprintf(stderr, "%s, %s: %.0f/s, %.0f us of CPU each, p99 %.0f ms, %.0f failed\n",
+                 server_.name.c_str(), workload.c_str(), figures.at("ops_per_s"),
+                 figures.at("cpu_us"), figures.at("p99_us") / 1000, figures.at("failed"));
     add(workload, figures);
+  }
+
+  void report_waits(const Figures& whole, const Figures& tail) {
+    constexpr double shown_min = 0.05;
+    std::fprintf(stderr, "%-28s %10s %12s\n", "share of the time", "whole run", "slowest 1%");
+    for (const auto& [name, share] : tail)
+      if (std::max(share, whole.at(name)) >= shown_min || name.starts_with("machine/"))
+        std::fprintf(stderr, "%-28s %10.2f %12.2f\n", name.c_str(), whole.at(name), share);
+    add("sustained/whole", whole);
+    add("sustained/tail", tail);
+    add("sustained/tail", {{"loop_wait", longest_loop_wait(tail)}});
   }
 
   const Settings& settings_;
@@ -216,6 +280,8 @@ Result<Server> ycsb_server(const Settings& settings, const std::string& name) {
   Server server;
   if (name == "eventual") {
     server = bucket_server(settings.ouro, settings.memory_mib, "type=document");
+  } else if (name == "plain") {
+    server = bucket_server(settings.ouro, settings.memory_mib, "conflict=lww");
   } else if (name == "strong") {
     server = bucket_server(settings.ouro, settings.memory_mib,
                            "conflict=strong shards=" + std::to_string(settings.shards));
@@ -228,6 +294,7 @@ Result<Server> ycsb_server(const Settings& settings, const std::string& name) {
   if (!server.start) return Error{ErrorCode::not_found, "it is unknown or not on the PATH"};
   server.name = name;
   server.sessions = server.is_ouro() ? ouro_ycsb_sessions : mongo_ycsb_sessions;
+  if (name == "plain") server.sessions = plain_ycsb_sessions;
   return server;
 }
 
@@ -259,7 +326,7 @@ int run_ycsb(const Settings& settings, const std::string& directory) {
                stderr);
     return 1;
   }
-  const std::vector<std::string> all{"eventual", "strong", "mongodb", "mongodb_16x"};
+  const std::vector<std::string> all{"eventual", "plain", "strong", "mongodb", "mongodb_16x"};
   const std::string place = directory + "/ycsb";
   YcsbSamples samples;
   int code = 0;

@@ -74,7 +74,7 @@ class RecordSession : public client::Session {
 
 class OuroRecordSession final : public RecordSession {
  public:
-  explicit OuroRecordSession(unsigned batch) : batch_(batch) {}
+  OuroRecordSession(unsigned batch, bool patches) : batch_(batch), patches_(patches) {}
 
  private:
   static void append(std::string& out, const std::string& line, const std::string& body = {}) {
@@ -91,7 +91,7 @@ class OuroRecordSession final : public RecordSession {
     if (step.action == Action::scan)
       return append(
           out, "GET /v1/kv/bench?values=1&start=" + key + "&limit=" + std::to_string(step.length));
-    if (step.action == Action::update)
+    if (step.action == Action::update && patches_)
       return append(out, "PATCH /v1/kv/bench/" + key, one_field().dump());
     if (batch_ == 1) return append(out, "PUT /v1/kv/bench/" + key, whole_record().dump());
     YcsbJson body;
@@ -122,6 +122,7 @@ class OuroRecordSession final : public RecordSession {
   }
 
   unsigned batch_;
+  bool patches_;
 };
 
 /// Sends the commands of YCSB's own binding for MongoDB.
@@ -198,7 +199,11 @@ std::uint64_t hashed_record(std::uint64_t record) { return split_mix(record); }
 std::size_t ycsb_record_bytes() { return whole_record().dump().size(); }
 
 client::SessionMaker ouro_ycsb_sessions(const Form& form) {
-  return [batch = form.batch] { return std::make_unique<OuroRecordSession>(batch); };
+  return [batch = form.batch] { return std::make_unique<OuroRecordSession>(batch, true); };
+}
+
+client::SessionMaker plain_ycsb_sessions(const Form& form) {
+  return [batch = form.batch] { return std::make_unique<OuroRecordSession>(batch, false); };
 }
 
 client::SessionMaker mongo_ycsb_sessions(const Form& form) {

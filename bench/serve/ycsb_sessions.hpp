@@ -22,5 +22,7 @@ std::size_t ycsb_record_bytes();
 /// insert writes so many records, and may be repeated.
 client::SessionMaker ouro_ycsb_sessions(const Form& form);
 client::SessionMaker mongo_ycsb_sessions(const Form& form);
+/// For plain values, which an update replaces whole, as with YCSB's `writeallfields`.
+client::SessionMaker plain_ycsb_sessions(const Form& form);
 
 }  // namespace ouro::bench

@@ -5,7 +5,7 @@ import threading
 import time
 
 import checks
-from harness import AUTOPILOT, DISK_SOURCE, ouro, run_ouro, tls_context, tool
+from harness import AUTOPILOT, DISK_SOURCE, disk_model, ouro, run_ouro, tls_context, tool
 from machine import CLOCK_SOURCE, Machine
 from network import CONNECT_SOURCE, Balancer
 from report import Failure, Repeater
@@ -43,11 +43,14 @@ class Deployment(contextlib.ExitStack):
         self.balancer = Balancer(self.region(HOME))
         self.callback(self.balancer.shutdown)
 
-    def bootstrap(self, founders):
+    def bootstrap(self, founders, cloud_disks=False):
         for machine in self.machines.values():
             machine.environment.update(
                 LD_PRELOAD=self.root / "preload.so", OURO_SECURITY_DIR=self.security / "nodes" / machine.name,
                 OURO_MEMORY_MIB=str(MEMORY_MIB), OURO_MEMTABLE_MIB=str(MEMTABLE_MIB))
+            if cloud_disks:
+                machine.environment.update(disk_model.DiskModel(self.root / f"{machine.name}.disk").environment)
+                machine.environment["LD_PRELOAD"] += f":{self.root}/preload.so"  # last: it passes no sync on
             if len(founders) > 1:
                 machine.arguments += [word for name in founders for word in ("--join", self.machines[name].peer)]
                 machine.arguments += ["--autopilot", "--bootstrap-expect", str(len(founders))]

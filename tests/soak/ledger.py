@@ -69,6 +69,11 @@ class Registers(Ledger):
                 values.add(None)
         return values
 
+    def check_batch(self, name: str, size: int, contents: dict[str, list[str]], read: Read) -> list[str]:
+        """The problems of the keys NAME-0 and so on, each of which got all writes of `name`."""
+        values = {value for number in range(size) for value in contents.get(f"{name}-{number}", [None])}
+        return self.check_key(name, values, read)
+
     def check_history(self, puts: set[tuple[str, str]], began: float) -> list[str]:
         """The problems of a history with these keys and values, whose reader started at `began`."""
         return [f"the history lacks the write of {write.value} to {key}"

@@ -12,6 +12,7 @@ import tenant_events
 from backups import Backups
 from bystander import Invoices, Notes
 from deployment import MEMORY_MIB, MEMTABLE_MIB, Deployment
+from flood import saturating
 from follower import Follower
 from mirrors import TIMEOUT_SECONDS, Mirror, following
 from report import in_parallel
@@ -109,7 +110,7 @@ class Scenario:
     def deploy(self):
         for name in self.plan.founders:
             self.cluster.machines[name].binary = self.options.upgrade_from
-        self.cluster.bootstrap(self.plan.founders)
+        self.cluster.bootstrap(self.plan.founders, self.plan.cloud_disks)
         if len(self.cluster.regions) > 1:
             self.cluster.insist("bucket", "defaults", "regions=eu:3,us:3")
         self.cluster.wait_redundant()
@@ -194,12 +195,15 @@ class Scenario:
             if bucket in cluster.strong_buckets:
                 cluster.insist("bucket", "set", bucket, f"shards={shards}")
         with cluster.repeating(*[("stuck changes", healing.StuckChanges(cluster).step, 5)] * current.resizes):
-            follow_ups = self.run_events(current)
+            with saturating(cluster, current) as floods:
+                follow_ups = self.run_events(current)
             cluster.wait_redundant()
         self.report.say("redundancy has returned")
         for event, follow_up in follow_ups:
             self.report.guard(f"the steps after {event}", follow_up)
             cluster.wait_redundant()
+        for each in floods:
+            self.report.guard(f"{each.name} is checked", each.check_and_drop)
         if crashed := [each for each in cluster.running() if each.kills >= REPORTED_CRASHES]:
             events.rolling_restart(cluster, None, *crashed)  # doctor reports crashes until the next shutdown
             cluster.wait_redundant()

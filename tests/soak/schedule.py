@@ -3,6 +3,7 @@ import dataclasses
 import random
 
 ROUND_SECONDS = 64
+SATURATE_EVERY = 3  # of the rounds whose events may overlap others
 HOME, REMOTE = "eu", "us"
 TABLE_SHARDS = (2, 4, 8)  # in each third of a run
 DESTRUCTIVE = ("death", "wiped_volume", "late_volume", "flipped_bit")
@@ -43,6 +44,7 @@ class Round:
     table_shards: int  # the same for the table's bucket
     events: tuple
     crash_delay: int  # seconds from its start until the follower and the active trigger are killed
+    saturated: bool  # by the tenants of flood.py
 
     @property
     def resizes(self):
@@ -54,6 +56,7 @@ class Schedule:
     regions: dict  # of all machines, by name
     founders: tuple
     rounds: tuple
+    cloud_disks: bool  # the nodes run on the disk model of bench/
 
 
 def may_overlap(one, other):
@@ -100,7 +103,7 @@ def assign_nodes(rng, kinds, regions, members):
     return tuple(events), members
 
 
-def draw(seed, seconds, kinds=KINDS, shards=64):
+def draw(seed, seconds, kinds=KINDS, shards=64, saturate_every=SATURATE_EVERY):
     """Odd seeds have one region, and even seeds two. One machine is a spare, so the cluster grows before it shrinks."""
     rng = random.Random(seed)
     layout = [HOME] * 5 if seed % 2 else [HOME] * 4 + [REMOTE] * 3
@@ -112,5 +115,8 @@ def draw(seed, seconds, kinds=KINDS, shards=64):
         events, members = assign_nodes(rng, pair, regions, members)
         remaining = doublings * (count - 1 - number) // count
         table_shards = TABLE_SHARDS[(len(TABLE_SHARDS) * (number + 1) - 1) // count]
-        rounds.append(Round(number * ROUND_SECONDS, shards >> remaining, table_shards, events, rng.randint(0, 20)))
-    return Schedule(regions, founders, tuple(rounds))
+        earlier = sum(each.events[0].kind not in ALONE for each in rounds)
+        saturated = pair[0] not in ALONE and saturate_every > 0 and earlier % saturate_every == 0
+        rounds.append(Round(number * ROUND_SECONDS, shards >> remaining, table_shards, events, rng.randint(0, 20),
+                            saturated))
+    return Schedule(regions, founders, tuple(rounds), cloud_disks=seed % 4 >= 2)

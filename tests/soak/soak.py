@@ -16,7 +16,7 @@ import applications
 import network
 import schedule
 from deployment import Deployment
-from harness import ROOT
+from harness import ROOT, disk_model
 from report import Report
 from scenario import Scenario
 
@@ -34,6 +34,8 @@ def parse_options():
     parser.add_argument("--data-mib", type=int, default=64, help="loaded before the first round (64)")
     parser.add_argument("--shards", type=int, default=64, choices=[1 << power for power in range(7)],
                         help="to which the bank grows (64)")
+    parser.add_argument("--saturate-every", type=int, default=schedule.SATURATE_EVERY, metavar="N",
+                        help="tenants saturate the cluster in every Nth round of two events; 0: never (%(default)s)")
     parser.add_argument("--no-pauses", action="store_true", help="start each round as soon as the last has healed")
     parser.add_argument("--patience", type=int, default=180, help="seconds without progress that fail a wait (180)")
     parser.add_argument("--moments", type=int, default=100, help="to which the bank is restored (100)")
@@ -54,19 +56,23 @@ def parse_options():
 
 
 def print_schedule(seed, plan):
-    print(f"seed {seed}:", ", ".join(f"{name} in {plan.regions[name]}" for name in plan.founders))
+    print(f"seed {seed}:", ", ".join(f"{name} in {plan.regions[name]}" for name in plan.founders)
+          + ", on cloud disks" * plan.cloud_disks)
     for each in plan.rounds:
-        print(f"{each.start:5} s  {each.shards:2} shards  {' + '.join(map(str, each.events))}")
+        print(f"{each.start:5} s  {each.shards:2} shards  {' + '.join(map(str, each.events))}"
+              + ", saturated" * each.saturated)
 
 
 def main():
     options = parse_options()
-    plan = schedule.draw(options.seed, options.seconds, options.events, options.shards)
+    plan = schedule.draw(options.seed, options.seconds, options.events, options.shards, options.saturate_every)
     if options.dry_run:
         print_schedule(options.seed, plan)
         return 0
     if not (ROOT / "clients/typescript/dist").exists():
         sys.exit("the TypeScript client is not built: run npm ci in clients/typescript")
+    if plan.cloud_disks:
+        disk_model.library()  # exits if it is not built
     network.enter_namespaces()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # the first process of a namespace would ignore it
     print_schedule(options.seed, plan)

@@ -25,6 +25,14 @@ class Schedules(unittest.TestCase):
             self.assertEqual({each.shards for each in plan.rounds}, {2, 4, 8, 16, 32, 64})
             self.assertEqual({each.table_shards for each in plan.rounds}, {2, 4, 8})
 
+    def test_half_of_each_layout_has_cloud_disks_and_every_run_has_saturated_rounds(self):
+        for layout in (self.plans[::2], self.plans[1::2]):
+            self.assertEqual(2 * sum(plan.cloud_disks for plan in layout), len(layout))
+        for plan in self.plans:
+            saturated = [each for each in plan.rounds if each.saturated]
+            self.assertGreaterEqual(len(saturated), 3)
+            self.assertEqual({len(each.events) for each in saturated}, {2})
+
     def test_two_events_overlap_on_different_nodes_and_at_most_one_destroys_data(self):
         for events in (each.events for plan in self.plans for each in plan.rounds):
             if events[0].kind in schedule.ALONE:
@@ -198,6 +206,17 @@ class Checks(unittest.TestCase):
         with contextlib.redirect_stdout(io.StringIO()):
             Repeater(report, "division", lambda: 1 / 0, 0).stop()
         self.assertEqual(report.failures, ["division"])
+
+
+class Batches(unittest.TestCase):
+    def test_one_stale_or_missing_key_of_an_acknowledged_batch_is_a_problem(self):
+        ledger, read = Registers(), Read(9, 9)
+        ledger.begin("c", "old", 1).acknowledged = 2
+        ledger.begin("c", "new", 3).acknowledged = 4
+        ledger.begin("c", "unknown", 5)
+        self.assertFalse(ledger.check_batch("c", 2, {"c-0": ["new"], "c-1": ["unknown"]}, read))
+        self.assertTrue(ledger.check_batch("c", 2, {"c-0": ["new"], "c-1": ["old"]}, read))
+        self.assertTrue(ledger.check_batch("c", 2, {"c-0": ["new"]}, read))
 
 
 if __name__ == "__main__":

@@ -1,0 +1,98 @@
+"""Tenants that saturate the cluster while a round's events happen.
+
+They use plain HTTP, because the client library needs more CPU for a batch than the nodes do."""
+import contextlib
+import functools
+import http.client
+import json
+import time
+from collections.abc import Iterator
+from typing import Any
+
+from application import Application
+from deployment import Deployment
+from ledger import Read
+from schedule import HOME, ROUND_SECONDS, Round
+
+CLIENTS, BATCH_KEYS = 6, 500
+RETRY_PAUSE = 0.2
+Contents = dict[str, list[str]]
+
+
+class Flood(Application):
+    """Each client overwrites its keys with one value and scans them, without a pause. The ledger has whole batches."""
+    properties = "conflict=lww"
+
+    def prepare(self) -> None:
+        self.scans: list[str] = []
+
+    def decode(self, data: bytes) -> str:
+        return data.decode()
+
+    def send(self, method: str, path: str, body: str | None = None) -> Any:
+        """None after a failure. The connection is new, because a broken one would send the request twice."""
+        serving = [machine for machine in self.cluster.region(HOME) if machine.serving]
+        node = self.rng.choice(serving or self.cluster.contacts()).node.with_token(self.token)
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            response = node.ask(method, path, body, {"Connection": "close"})
+            if response.status == 200:
+                return response.json()
+            if response.status == 500:
+                self.cluster.report.check(f"{self.name} gets no internal error", [repr(response)])
+        time.sleep(RETRY_PAUSE)
+        return None
+
+    def write_batch(self, client: str) -> None:
+        write = self.ledger.begin(client, self.rng.randbytes(16).hex(), time.monotonic())
+        put = {"op": "put", "bucket": self.name, "value": write.value}
+        if self.consistency:
+            put["consistency"] = self.consistency
+        operations = [put | {"key": f"{client}-{number}"} for number in range(BATCH_KEYS)]
+        response = self.send("POST", "/v1/batch", json.dumps({"ops": operations}))
+        if response and all(result["status"] < 300 for result in response["results"]):
+            write.acknowledged = time.monotonic()
+
+    def scan_batch(self, client: str) -> None:
+        first = path = f"/v1/kv/{self.name}?values=1&prefix={client}-" + "&consistency=strict" * (not self.strong)
+        began, found = time.monotonic(), {}
+        while page := self.send("GET", path):
+            found.update({item["key"]: [item["value"]] for item in page["items"]})
+            if not page["more"]:
+                self.scans.append(client)
+                problems = self.ledger.check_batch(client, BATCH_KEYS, found, Read(began, time.monotonic()))
+                self.cluster.report.check(f"a scan of {self.name}", problems)
+                return
+            path = f"{first}&cursor={page['cursor']}"
+
+    def step(self, client: str, end: float) -> None:
+        if time.monotonic() < end:
+            self.write_batch(client)
+            self.scan_batch(client)
+        else:
+            time.sleep(1)
+
+    def check(self, contents: Contents, read: Read) -> list[str]:
+        return [problem for client in self.ledger.writes
+                for problem in self.ledger.check_batch(client, BATCH_KEYS, contents, read)]
+
+    def check_and_drop(self) -> None:
+        writes = sum(self.ledger.writes.values(), [])
+        stored = sum(write.acknowledged < time.monotonic() for write in writes)
+        self.cluster.report.say(f"{self.name}: {stored} of {len(writes)} batches and {len(self.scans)} scans succeeded")
+        self.cluster.report.check(f"{self.name} made progress", ["it was not served"] * (not stored or not self.scans))
+        super().check_and_drop()
+
+
+class StrongFlood(Flood):
+    properties = "conflict=strong shards=4"
+
+
+@contextlib.contextmanager
+def saturating(cluster: Deployment, current: Round) -> Iterator[list[Flood]]:
+    """The block begins with full queues. The load ends with it, or after the time of a round."""
+    floods = [kind.for_event(cluster, current.events[0]) for kind in (Flood, StrongFlood) if current.saturated]
+    end = time.monotonic() + ROUND_SECONDS
+    with cluster.repeating(*((each.name, functools.partial(each.step, f"c{client}", end), 0)
+                             for each in floods for client in range(CLIENTS))):
+        cluster.expect("the saturating tenants are served", lambda: [each.name for each in floods if not each.scans])
+        yield floods

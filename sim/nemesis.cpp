@@ -97,7 +97,9 @@ Duration Nemesis::draw(Duration least, Duration most) {
 NodeId Nemesis::pick() { return nodes_[random_.below(nodes_.size())]; }
 
 void Nemesis::act() {
-  after(draw(options_.calm_least, options_.calm_most), [this] {
+  const Duration calm = draw(options_.calm_least, options_.calm_most);
+  next_trouble_ = scheduler_.now() + calm;
+  after(calm, [this] {
     cause(recurring_[random_.below(recurring_.size())]);
     act();
   });

@@ -78,6 +78,8 @@ class Nemesis {
 
   const std::vector<Trouble>& enabled() const { return enabled_; }
   std::size_t down() const { return down_.size(); }
+  /// When the next trouble is drawn. In the past if none recurs.
+  Instant next_trouble() const { return next_trouble_; }
   /// What was done, a line each: virtual time in ms, trouble, nodes.
   const std::vector<std::string>& log() const { return log_; }
 
@@ -113,6 +115,7 @@ class Nemesis {
   LinkQuality quality_;
   std::vector<Trouble> enabled_;
   std::vector<Trouble> recurring_;  // of those, the ones that act() draws from
+  Instant next_trouble_{};
   Instant link_broken_until_{};
   Instant region_cut_until_{};
   std::set<NodeId> down_;

@@ -7,6 +7,7 @@
 #include "tests/node/backup_workload.hpp"
 #include "tests/node/operator.hpp"
 #include "tests/node/query_clients.hpp"
+#include "tests/node/saturating_tenant.hpp"
 #include "tests/node/security_workload.hpp"
 #include "tests/node/sequential_clients.hpp"
 #include "tests/node/sim_cluster.hpp"
@@ -62,8 +63,7 @@ void await_changes(SimCluster& cluster, const Operator& person, std::vector<std:
       wrong.push_back(where_it_stands(*state));
 }
 
-Run simulate(std::uint64_t seed) {
-  SeededRandom shape(seed);
+SimClusterOptions draw_options(std::uint64_t seed, Random& shape) {
   SimClusterOptions options;
   options.nodes = static_cast<unsigned>(1 + shape.below(4));
   options.n = static_cast<unsigned>(2 + shape.below(2));
@@ -71,6 +71,12 @@ Run simulate(std::uint64_t seed) {
   options.random_encryption = true;
   vary_background_work(options, seed);
   if (seed % 3 == 1) close_boots_early(options);
+  return options;
+}
+
+Run simulate(std::uint64_t seed) {
+  SeededRandom shape(seed);
+  SimClusterOptions options = draw_options(seed, shape);
   sim::NemesisOptions trouble;
   trouble.max_down = 1;
 
@@ -95,12 +101,15 @@ Run simulate(std::uint64_t seed) {
   QueryClients queries(cluster, seed * 37, log);
   const bool has_queries = seed % 5 == 2;  // tests/indexes/ has runs of their own
   if (has_queries) queries.start(22s);
+  SaturatingTenant flood(cluster, seed, log);
+  flood.start(nemesis, 22s);
   sequential.start(22s);
   typed.start(22s);
   workload.run(3, 22s);
   nemesis.heal();
   typed.finish();
   queries.finish();
+  flood.finish();
   run.wrong = backups.finish();
   await_changes(cluster, person, run.wrong);
   cluster.scheduler().run_for(5s);
@@ -112,6 +121,7 @@ Run simulate(std::uint64_t seed) {
   for (std::string& wrong : workload.verify()) run.wrong.push_back(std::move(wrong));
   if (run.wrong.empty()) sequential.verify();
   if (run.wrong.empty()) typed.verify();
+  if (run.wrong.empty()) flood.verify();
   if (run.wrong.empty() && has_queries) queries.verify();
   run.wrong.insert(run.wrong.end(), log.violations().begin(), log.violations().end());
   run.checks = log.counts();

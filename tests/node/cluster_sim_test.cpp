@@ -6,6 +6,7 @@
 #include "tests/node/outage.hpp"
 #include "tests/node/query_clients.hpp"
 #include "tests/node/quota_clients.hpp"
+#include "tests/node/saturating_tenant.hpp"
 #include "tests/node/security_workload.hpp"
 #include "tests/node/sequential_clients.hpp"
 #include "tests/node/sim_cluster.hpp"
@@ -109,6 +110,8 @@ Run simulate(std::uint64_t seed, bool has_dead_member = false) {
                        shape.next(), trouble);
   if (dead) nemesis.spare(dead->id());
   BackupWorkload backups(cluster, shape.next(), seed % 4 == 0 ? 15s : 0s);
+  SaturatingTenant flood(cluster, seed, log);
+  flood.start(nemesis, 15s);
   hot.start(15s);
   if (has_queries) queries.start(15s);
   if (has_quota) quotas.start(15s);
@@ -119,6 +122,7 @@ Run simulate(std::uint64_t seed, bool has_dead_member = false) {
   hot.finish();
   queries.finish();
   quotas.finish();
+  flood.finish();
   outage.finish();
   cluster.scheduler().run_for(5s);
   Run run = first_results(backups, security);
@@ -126,6 +130,7 @@ Run simulate(std::uint64_t seed, bool has_dead_member = false) {
   if (run.wrong.empty()) sequential.verify();
   if (run.wrong.empty()) typed.verify();
   if (run.wrong.empty()) hot.verify();
+  if (run.wrong.empty()) flood.verify();
   if (run.wrong.empty() && has_queries) queries.verify();
   if (run.wrong.empty() && has_quota) quotas.verify();
   if (run.wrong.empty()) run.wrong = workload.verify_disks();
@@ -163,6 +168,7 @@ TEST_CASE("no acknowledged write is lost and no deleted key comes back, whatever
     CHECK(checks.missing(HotKeyClients::checks()) == "");
     CHECK(checks.missing(QueryClients::checks()) == "");
     CHECK(checks.missing(QuotaClients::checks()) == "");
+    CHECK(checks.missing(SaturatingTenant::checks()) == "");
   }
   if (seeds.suffice_for("cluster: every kind of outage is probed", 200))
     CHECK(Outage::shortcomings(checks, false) == "");

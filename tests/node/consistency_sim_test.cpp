@@ -11,6 +11,7 @@
 #include "tests/node/consistency_scenario.hpp"
 #include "tests/node/operator.hpp"
 #include "tests/node/outage.hpp"
+#include "tests/node/saturating_tenant.hpp"
 #include "tests/node/sim_transport.hpp"
 #include "tests/node/strong_phases.hpp"
 #include "tests/support/catch.hpp"
@@ -97,7 +98,8 @@ class Simulation {
       : scenario_(std::move(scenario)),
         shape_(shape),
         cluster_(seed, scenario_.cluster),
-        campaign_(transport_, scenario_.work) {}
+        campaign_(transport_, scenario_.work),
+        flood_(cluster_, seed + scenario_.variant, log_) {}
 
   Findings run() {
     prepare();
@@ -122,6 +124,7 @@ class Simulation {
     if (!settled) log_.report("a topology change ends", "it did not");
     transport_.complete(campaign_.finish_growth());
     transport_.complete(campaign_.verify());
+    flood_.verify();
     for (const std::string& failing : cluster_.failing_workers())
       log_.report("background workers recover", failing);
     return findings();
@@ -146,6 +149,8 @@ class Simulation {
     }
     if (scenario_.begins_steady) cluster_.scheduler().run_for(130s);
     transport_.complete(campaign_.prepare());
+    // After a lost node, only the bucket of the campaign is recovered.
+    if (!scenario_.changing) flood_.create_strong_bucket();
     if (scenario_.work.has_tables() && (scenario_.has_outage || scenario_.phase)) {
       Campaign probes(transport_, probed());
       transport_.complete(probes.prepare());
@@ -169,8 +174,10 @@ class Simulation {
     if (scenario_.changing) operator_->start(fault_time, *nemesis_);
     const auto reconfigured =
         sim::start(cluster_.scheduler(), sim::outside, reconfigure(cluster_, campaign_, scenario_));
+    flood_.start(*nemesis_, fault_time);
     transport_.complete(campaign_.run(fault_time));
     nemesis_->heal();
+    flood_.finish();
     std::ranges::copy(nemesis_->log(), std::back_inserter(faults_));
     check(cluster_.wait(5min, [&] { return reconfigured->has_value(); }));
     if (scenario_.phase) run_phase(*scenario_.phase);
@@ -219,6 +226,7 @@ class Simulation {
   SimTransport transport_{cluster_};
   Campaign campaign_;
   CheckLog log_{cluster_.clock()};
+  SaturatingTenant flood_;
   std::optional<sim::ClockFaults> clock_faults_;
   std::optional<sim::Nemesis> nemesis_;
   std::optional<Operator> operator_;

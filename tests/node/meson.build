@@ -16,6 +16,7 @@ sim_clients = declare_dependency(
     'index_audit.cpp', 'query_clients.cpp', 'query_oracle.cpp', 'quota_clients.cpp',
     'region_audit.cpp', 'region_disasters.cpp', 'region_operator.cpp', 'region_stage.cpp',
     'sequential_clients.cpp', 'sim_transport.cpp', 'strong_phases.cpp', 'waiting_clients.cpp', 'watch_audit.cpp',
+    'saturating_tenant.cpp',
     dependencies: [precompiled['cold'], sim_cluster, catch2, json],
     override_options: tier_options['cold'] + no_unity.get('sim_clients', [])),
   dependencies: sim_cluster)

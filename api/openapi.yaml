@@ -2887,8 +2887,8 @@ components:
         stages_us: { type: object, additionalProperties: { type: integer }, description: "Time by stage. queue lasts until the first operation began, and coordinate until the last one ended. The others are parts of these: fair_share, memory, replica and storage." }
         redacted: { type: boolean, description: Something that the user may not see was removed. }
     ReplicationState:
-      description: The first that applies. A partition is an arc or a shard. "single" means that all replicas are current, but no partition has more than one.
-      enum: [unavailable, down, rebuilding, behind, unknown, moving, single, full]
+      description: The first that applies. A partition is an arc or a shard. "few_replicas" means that all replicas are current, but there is only one, or fewer than n.
+      enum: [unavailable, down, rebuilding, behind, unknown, moving, few_replicas, full]
     Partitions:
       description: The arcs of the ring, or the shards of one strong bucket.
       type: object

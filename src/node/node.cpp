@@ -429,6 +429,7 @@ class Node::Impl {
     all.usage = &usage_;
     all.clock_offsets = [this] { return time_->peer_offsets(); };
     all.region_lags = [this] { return repair_->region_lags(); };
+    all.arc_findings = [this](Instant now) { return repair_->findings(now); };
     all.region_backlog = [this] { return loops_.front()->sync_barrier->backlog(); };
     all.https = config_.https;
     all.shards = [this] { return strong_->report(); };

@@ -59,6 +59,7 @@ struct ReplicaReport {
   bool split_stalled = false;                     ///< On the leader.
   ShardHistory history{};                         ///< On the leader.
   bool out_of_space = false;                      ///< See Leadership::is_out_of_space().
+  bool knows_followers = false;                   ///< See ShardLeader::knows_followers().
 };
 
 /// Counted since the process started.

@@ -4,6 +4,7 @@
 #include "cli/commands/region_report.hpp"
 #include "cli/plural.hpp"
 #include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -264,6 +265,8 @@ Result<std::string> cluster_text(std::string_view json) try {
       number_of(cluster.at("epoch")), name_of(cluster.at("self")),
       group_line(cluster.at("metadata")), feature_level_line(cluster), member_table(cluster));
   text += region_tables(cluster);
+  if (cluster.contains("replication"))
+    text += "\n" + escaped(cluster.at("replication").value("sentence", "")) + "\n";
   const Json& staged = cluster.at("staged");
   if (!staged.empty()) text += "\nstaged (see: ouro cluster plan):\n" + action_lines(staged);
   const Json& change = cluster.at("change");
@@ -288,6 +291,7 @@ Result<std::string> with_versions(std::string_view json, std::string_view overvi
       if (node.at("id") == member.at("id") && node.value("version", Json()).is_string())
         member["version"] = node.at("version");
   if (overview.contains("region_links")) cluster["region_links"] = overview.at("region_links");
+  if (overview.contains("replication")) cluster["replication"] = overview.at("replication");
   return cluster.dump() + "\n";
 } catch (const Json::exception&) {
   return not_understood();

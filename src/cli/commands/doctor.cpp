@@ -147,9 +147,37 @@ void look_at_backup(const Json& overview, Findings& findings) {
                                                duration_text(backup.value("age_seconds", 0.0)))});
 }
 
+/// Empty if the node is older than release 0.7.0.
+std::string replication_state(const Json& overview) {
+  return overview.is_object() ? overview.value("replication", Json::object()).value("state", "")
+                              : "";
+}
+
+/// Nodes that have just started, or whose repair is paused, need a moment to compare their arcs.
+Result<client::Answer> verified_overview(client::Client& client, const Reach& reach) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(3);
+  for (;; pause_for(std::chrono::milliseconds(250))) {
+    Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/overview"});
+    if (!answer || replication_state(Json::parse(answer->body, nullptr, false)) != "unknown" ||
+        std::chrono::steady_clock::now() >= deadline)
+      return answer;
+  }
+}
+
+/// The advice already covers nodes that are down, and requests that fail.
+void look_at_replication(const Json& overview, Findings& findings) {
+  const std::string state = replication_state(overview);
+  const Json health = overview.value("health", Json::object());
+  if (state == "behind" || state == "rebuilding" || state == "unknown")
+    findings.push_back(
+        {Grade::warning, overview.at("replication").value("sentence", ""), "ouro repair status"});
+  else if (health.value("status", "") == "healthy")
+    findings.push_back({Grade::fine, health.value("sentence", "the cluster is healthy")});
+}
+
 /// What the cluster itself advises.
 void look_at_cluster(client::Client& client, const Reach& reach, Findings& findings) {
-  const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/overview"});
+  const Result<client::Answer> answer = verified_overview(client, reach);
   if (!answer || !answer->ok()) {
     const std::string why = answer ? answer->detail : answer.error().message;
     if (const std::string hint = access_hint(answer); !hint.empty())
@@ -165,9 +193,7 @@ void look_at_cluster(client::Client& client, const Reach& reach, Findings& findi
   }
   const Json overview = Json::parse(answer->body, nullptr, false);
   if (!overview.is_object()) return;
-  const Json health = overview.value("health", Json::object());
-  if (health.value("status", "") == "healthy")
-    findings.push_back({Grade::fine, health.value("sentence", "the cluster is healthy")});
+  look_at_replication(overview, findings);
   for (const Json& advice : overview.value("advice", Json::array()))
     if (!advice.contains("caused_by"))
       findings.push_back(

@@ -1,5 +1,6 @@
 // Looking closely: one key, slow requests, hot keys.
 #include "cli/commands/node_commands.hpp"
+#include "cli/plural.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
 #include "runtime/url.hpp"
@@ -7,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <cctype>
+#include <map>
 #include <optional>
 
 namespace ouro::cli {
@@ -32,6 +34,21 @@ std::string replica_role(const Json& key, const Json& replica) {
   return key.at("leader") == replica.at("node") ? "leader" : "follower";
 }
 
+/// Such as "n3 keeps 1 hint for n2".
+std::string hint_lines(const Json& key) {
+  std::string text;
+  for (const Json& replica : key.at("replicas")) {
+    std::map<std::string, std::size_t> counts;
+    for (const Json& hint : replica.value("hints", Json::array()))
+      ++counts[text_of(hint.at("target"))];
+    for (const auto& [target, count] : counts)
+      text += fmt::format("{} keeps {}{} for {}\n", escaped(text_of(replica.at("node"))),
+                          replica.value("hints_complete", true) ? "" : "at least ",
+                          with_noun(count, "hint"), escaped(target));
+  }
+  return text.empty() ? text : "\n" + text;
+}
+
 std::string key_text(const Json& key) {
   const char* const partition = key.contains("shard") ? "shard" : "arc";
   std::string text = fmt::format("token {}  {} {}  epoch {}  primaries {}\n",
@@ -52,7 +69,7 @@ std::string key_text(const Json& key) {
                     : replica.value("stale", false) ? state_word("stale")
                                                     : "ok"});
   }
-  text += aligned(rows);
+  text += aligned(rows) + hint_lines(key);
   const Json answer = key.value("answer", Json::object());
   if (answer.contains("why")) text += "\n" + escaped(text_of(answer.at("why"))) + "\n";
   return text;

@@ -6,6 +6,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/plural.hpp"
 #include "cli/report.hpp"
+#include "cli/terminal_text.hpp"
 #include "client/client.hpp"
 
 #include <fmt/format.h>
@@ -130,6 +131,14 @@ std::string shard_outage_text(const Json& outage) {
                      unavailable.empty() ? "" : "\n" + aligned(rows));
 }
 
+/// Empty if the overview is forbidden or has no verdict: the ring is useful without it.
+std::string replication_line(client::Client& client, const Reach& reach) {
+  const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/overview"});
+  const Json overview = answer ? Json::parse(answer->body, nullptr, false) : Json();
+  if (!overview.contains("replication")) return "";
+  return "\n" + escaped(overview.at("replication").value("sentence", "")) + "\n";
+}
+
 /// No request for the ring changes anything, whatever its method.
 int ask_about_ring(const Reach& reach, const Request& request,
                    Result<std::string> (*render)(std::string_view)) {
@@ -139,6 +148,7 @@ int ask_about_ring(const Reach& reach, const Request& request,
     const Result<std::string> text = reach.json ? answer->body : render(answer->body);
     if (!text) return tell_failure(text.error(), false);
     print_text(*text);
+    if (render == ring_text && !reach.json) print_text(replication_line(client, reach));
     return done;
   });
 }

@@ -30,7 +30,7 @@ std::string screen_of(const Json& overview, const Json& usage) {
   const Json hints = overview.value("hints", Json::object());
   std::string text = fmt::format("{}  epoch {}  {}\n", health.value("sentence", "-"),
                                  overview.value("epoch", 0), overview.value("as_of", ""));
-  text += fmt::format("arcs: {} fully replicated, {} at quorum, {} unavailable   hints: {}\n\n",
+  text += fmt::format("arcs: {} with all replicas up, {} at quorum, {} unavailable   hints: {}\n\n",
                       arcs.value("full", 0), arcs.value("quorum", 0), arcs.value("unavailable", 0),
                       hints.value("count", 0));
   text += node_table(overview) + region_tables(overview) + usage_tables(usage);

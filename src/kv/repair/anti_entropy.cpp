@@ -38,6 +38,8 @@ constexpr int catch_up_speed = 4;
 /// A node takes closed boots in within a round. One that has just started and still lacks them
 /// after this has lost a part of their writes.
 constexpr Duration closing_time_at_start = 3s;
+/// How long a paused node compares after its findings were read.
+constexpr Duration observation_time = 30s;
 constexpr Duration level_poll_interval = 100ms;
 /// For the notes on a key. The log of an arc is this long only while an owner is away.
 constexpr LoggedLimits noted_writes{100'000, 100};
@@ -98,9 +100,14 @@ Task<void> AntiEntropy::close() {
 }
 
 Task<WorkerStep> AntiEntropy::step() {
-  if (!paused_) {
+  const Instant now = parts_.loop.clock().now();
+  if (findings_read_.exchange(false)) observed_until_ = now + observation_time;
+  if (!paused_ || now < observed_until_) {
     look_at_ring();
+    publish_findings();
     compare_all();
+  }
+  if (!paused_) {
     begin_pulls();
     trimmer_.start_round(nursery());
     boots_.start_round(nursery());
@@ -139,7 +146,7 @@ void AntiEntropy::look_at_ring() {
 
 void AntiEntropy::compare_all() {
   for (const auto& [peer, arcs] : arcs_.by_peer())
-    if (!arcs_.is_remote(peer)) lag_.look(peer, arcs, parts_.loop.clock().now());
+    if (!paused_ && !arcs_.is_remote(peer)) lag_.look(peer, arcs, parts_.loop.clock().now());
   lag_.publish();
   for (const auto& [peer, arcs] : arcs_.by_peer()) {
     if (!parts_.loop.peers().reachable(peer)) {
@@ -148,6 +155,48 @@ void AntiEntropy::compare_all() {
       spawn(compare(peer, next_arcs(peer)));
     }
   }
+}
+
+void AntiEntropy::publish_findings() {
+  ArcFindings found{{}, arcs_.view()->ring().arc_count(), parts_.loop.clock().now()};
+  const Duration period = comparison_period();
+  const RebuildGate& gate = parts_.home.state().parts.reader.rebuilding();
+  for (const auto& [id, owned] : arcs_.all()) {
+    const auto note = [&found, arc = id.arc](NodeId node, ReplicaState state) {
+      note_state(found.states, node, arc, state);
+    };
+    if (gate.covers(id)) note(parts_.self, ReplicaState::rebuilding);
+    std::vector<NodeId> unverified;
+    for (const NodeId peer : owned.readers) {
+      const auto record = owned.ledger.peers.find(peer);
+      const auto states = record == owned.ledger.peers.end()
+                              ? std::nullopt
+                              : compared_states(record->second, period, found.at);
+      if (!states) {
+        unverified.push_back(peer);
+        continue;
+      }
+      note(parts_.self, states->here);
+      note(peer, states->there);
+      // A disk that was rolled back may lack writes of closed boots.
+      if (!record->second.closed.empty() &&
+          startup_lag_of(peer).behind(id, [peer](NodeId node) { return node == peer; }))
+        note(parts_.self, ReplicaState::behind);
+    }
+    // A node that has compared with none of the others is itself the one in doubt.
+    const bool alone = unverified.size() == owned.readers.size();
+    for (const NodeId peer : unverified)
+      note(alone && parts_.loop.peers().reachable(peer) ? parts_.self : peer,
+           ReplicaState::unknown);
+  }
+  for (const ArcId id : arcs_.left(*arcs_.view()))
+    note_state(found.states, parts_.self, id.arc, ReplicaState::moving);
+  findings_.publish(std::make_shared<const ArcFindings>(std::move(found)));
+}
+
+std::shared_ptr<const ArcFindings> AntiEntropy::findings() {
+  findings_read_ = true;
+  return findings_.share();
 }
 
 std::vector<ArcId> AntiEntropy::next_arcs(NodeId peer) {

@@ -18,6 +18,7 @@
 #include "kv/repair/region_fetch.hpp"
 #include "kv/repair/region_lag.hpp"
 #include "kv/repair/repair_parts.hpp"
+#include "kv/repair/replica_state.hpp"
 #include "kv/repair/stream_sharer.hpp"
 #include "kv/replica/lag.hpp"
 #include "runtime/worker.hpp"
@@ -88,6 +89,9 @@ class AntiEntropy final : public Worker, public RemoteOwners {
   const Lag& remote_startup_lag() const override { return remote_startup_lag_; }
   /// On any thread.
   RegionLags region_lags() const { return meter_.lags(); }
+  /// As of the last step; null before the first. While they are being read, comparisons continue
+  /// even in a pause. On any thread.
+  std::shared_ptr<const ArcFindings> findings();
 
  private:
   struct DuePull {
@@ -102,6 +106,7 @@ class AntiEntropy final : public Worker, public RemoteOwners {
   bool catching_up() const;
   void look_at_ring();
   void compare_all();
+  void publish_findings();
   Task<void> compare(NodeId peer, std::vector<ArcId> arcs);
   Task<bool> compare_some(NodeId peer, std::vector<ArcId> arcs);
   void take(NodeId peer, Instant asked, std::vector<ArcClock> sent, Compared compared);
@@ -144,6 +149,9 @@ class AntiEntropy final : public Worker, public RemoteOwners {
   Status pull_failure_;        // the latest
   Instant pull_retried_by_{};  // if it has not recurred by then, it is over
   Instant started_{};
+  Published<ArcFindings> findings_;
+  Instant observed_until_{};
+  std::atomic<bool> findings_read_ = false;
   std::atomic<bool> paused_ = false;
   bool has_loaded_lag_ = false;
   bool saves_lag_ = false;

@@ -30,6 +30,25 @@ PeerDifference difference_of(NodeId node, const ArcLedger& ledger, Loop& loop, I
 
 }  // namespace
 
+std::optional<ComparedStates> compared_states(const OwnerRecord& record, Duration period,
+                                              Instant now) {
+  // Under load, writes are always on their way, and comparisons may be late.
+  constexpr Duration in_flight_max = std::chrono::seconds(3);
+  const Duration valid_for = 2 * period + std::chrono::seconds(8);
+  if (record.asked == Instant() || now - record.asked > valid_for) return std::nullopt;
+  const auto is_overdue = [&](const Missing& missing) {
+    return missing.age(record.compared) >= in_flight_max + (record.compared - record.asked);
+  };
+  // After a start or a gap in the comparisons, the missing writes may be of any age.
+  const Instant covered = record.here.empty() ? record.asked : record.here.batches.front().covered;
+  ComparedStates states;
+  if (is_overdue(record.here) || covered == Instant() || record.asked - covered > valid_for ||
+      record.closed.age(now) >= ArcLedger::closing_time)
+    states.here = ReplicaState::behind;
+  if (is_overdue(record.there)) states.there = ReplicaState::behind;
+  return states;
+}
+
 RepairStatus status_of_arcs(const RepairParts& parts, const OwnedArcs& arcs, Instant started,
                             bool all_arcs) {
   const Instant now = parts.loop.clock().now();

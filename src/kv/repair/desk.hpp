@@ -91,7 +91,7 @@ class RepairDesk {
  public:
   virtual ~RepairDesk() = default;
   virtual Task<RepairStatus> status(bool all_arcs) = 0;
-  /// Until resumed or restarted this node compares and fetches nothing. Others still may from it.
+  /// Until resumed or restarted this node fetches nothing. Others still may from it.
   /// Error unreachable, naming those who were to do it, too, and did not answer.
   virtual Task<Status> pause(bool paused) = 0;
   /// Compares now, and fetches what differs without waiting whether it comes by itself: one arc, or

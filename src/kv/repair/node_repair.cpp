@@ -3,7 +3,9 @@
 #include "runtime/reply.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
+#include <set>
 #include <utility>
 
 namespace ouro::kv {
@@ -98,6 +100,21 @@ RegionLags NodeRepair::region_lags() const {
   for (const Part& part : parts_)
     for (const auto& [region, lag] : part.repair->region_lags())
       all[region] = std::max(all[region], lag);
+  return all;
+}
+
+ArcFindings NodeRepair::findings(Instant now) const {
+  constexpr Duration age_max = std::chrono::seconds(5);
+  ArcFindings all;
+  std::set<std::uint32_t> arc_counts;
+  for (const Part& part : parts_) {
+    const std::shared_ptr<const ArcFindings> some = part.repair->findings();
+    arc_counts.insert(some && now - some->at <= age_max ? some->arc_count : 0);
+    if (!some) continue;
+    for (const auto& [replica, state] : some->states)
+      note_state(all.states, replica.first, replica.second, state);
+  }
+  if (arc_counts.size() == 1) all.arc_count = *arc_counts.begin();
   return all;
 }
 

@@ -28,6 +28,8 @@ class NodeRepair final : public RepairDesk {
   Task<void> run(std::optional<ring::Arc> arc) override;
   /// The maximum over the loops. On any thread.
   RegionLags region_lags() const;
+  /// Of all loops. On any thread.
+  ArcFindings findings(Instant now) const;
 
  private:
   std::vector<Part> parts_;

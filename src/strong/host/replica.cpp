@@ -470,6 +470,7 @@ ReplicaReport Replica::report() const {
     for (const NodeId node : leader_->missing_voters())
       report.missing_names.push_back(name_in_view(*assignment_.view, node));
     report.missing_voters = static_cast<unsigned>(report.missing_names.size());
+    report.knows_followers = leader_->knows_followers();
     report.bytes = bytes_.value_or(0);
     if (bytes_) report.contents = contents_;
     if (const GroupSizes* const groups = group_sizes())

@@ -241,6 +241,10 @@ std::vector<NodeId> ShardLeader::missing_voters() const {
   return missing;
 }
 
+bool ShardLeader::knows_followers() const {
+  return host_.now() - began_ >= missing_after || caught_up_at_.size() >= core_.followers().size();
+}
+
 bool ShardLeader::has_left_behind(NodeId node, raft::Index index) const {
   const auto follower = core_.followers().find(node);
   if (follower == core_.followers().end() || time_behind(node) < missing_after ||

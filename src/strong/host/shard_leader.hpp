@@ -29,6 +29,8 @@ class ShardLeader {
   LeaderTerm* serving_term() const { return draining_ ? nullptr : machine_.get(); }
   /// Wanted voters that do not vote, or have not kept up for some seconds.
   std::vector<NodeId> missing_voters() const;
+  /// False early in a term, while missing_voters() may omit one that is behind.
+  bool knows_followers() const;
   /// Error no_space while a majority needs a voter whose disk is full.
   const Status& room() const { return room_; }
   /// Whether `node` has not kept up for some seconds, while a majority of the others has, and

@@ -59,6 +59,13 @@ void write_cluster(Exposition& out, const Instruments& instruments, WallTime now
   out.sample(number(arcs.full), {{"state", "full"}});
   out.sample(number(arcs.quorum), {{"state", "quorum"}});
   out.sample(number(arcs.unavailable), {{"state", "unavailable"}});
+  instruments.replication->scraped = true;
+  const std::shared_ptr<const Replication> verdict = instruments.replication->verdict.share();
+  const std::string_view current = name(verdict ? verdict->state : ReplicationState::unknown);
+  out.gauge("ouro_cluster_replication",
+            "1 for the replication state of all arcs and shards; unknown at the first scrape.");
+  for (const std::string_view each : replication_state_names)
+    out.sample(each == current ? 1 : 0, {{"state", std::string(each)}});
   out.gauge("ouro_ring_epoch", "Cluster metadata epoch that this node has applied.");
   out.sample(number(view->epoch()));
   out.gauge("ouro_peers_relayed", "Members that this node reaches only through another member.");

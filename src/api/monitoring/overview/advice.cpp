@@ -81,6 +81,9 @@ class Rules {
     found_.insert(found_.end(), now_.tables.begin(), now_.tables.end());
     for (const cluster::Exposure& exposure : now_.exposures)
       found_.push_back(redundancy_advice(exposure));
+    if (std::ranges::count(found_, Severity::critical, &Advice::severity) == 0 &&
+        now_.replication.state == ReplicationState::unavailable)
+      found_.push_back(unavailability_advice(now_.replication));
     std::ranges::stable_sort(found_, std::ranges::greater{}, &Advice::severity);
     return std::move(found_);
   }
@@ -488,7 +491,7 @@ Verdict judge(const Situation& situation, const std::vector<Advice>& advice) {
             fmt::format("{} of {} arcs are missing a replica; reads and writes continue.",
                         arcs.quorum, arcs.total)};
   if (urgent) return {"degraded", headline()};
-  return {"healthy", fmt::format("All {} arcs are fully replicated.", arcs.total)};
+  return {"healthy", situation.replication.sentence};
 }
 
 }  // namespace ouro::api

@@ -6,6 +6,7 @@
 
 #include "api/http/node_fault.hpp"
 #include "api/monitoring/overview/arc_health.hpp"
+#include "api/monitoring/overview/replication.hpp"
 #include "cluster/planning/autopilot_report.hpp"
 #include "cluster/planning/bucket_quorums.hpp"
 #include "cluster/planning/redundancy.hpp"
@@ -135,6 +136,7 @@ struct Situation {
   bool too_many_fallback_nodes = false;  ///< See cluster::would_gain_from_fewer_fallbacks().
   std::vector<Advice> autopilot{};       ///< See autopilot_advice().
   std::vector<Advice> tables{};          ///< See table_advice().
+  Replication replication{};
 };
 
 /// The most urgent first.

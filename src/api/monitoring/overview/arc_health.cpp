@@ -150,4 +150,21 @@ ArcHealth region_arc_health(const cluster::View& view, cluster::RegionId region,
   return count_arcs(view, buckets, health_of);
 }
 
+std::set<unsigned> unavailable_arcs(const cluster::View& view,
+                                    const std::function<bool(NodeId, ring::Arc)>& serves) {
+  std::set<unsigned> found;
+  for (const std::string_view bucket : cluster::quorum_classes(view))
+    for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
+      const auto up = [&serves, arc](NodeId node) { return serves(node, arc); };
+      const cluster::ArcPlacement placement = cluster::placement_of(view, bucket, arc);
+      if (std::ranges::all_of(placement.replicas.writes, up) &&
+          std::ranges::all_of(placement.replicas.joint, up))
+        continue;
+      const Availability availability(view, up);
+      if (availability.of(arc, placement, availability.origins(), {}) == Health::unavailable)
+        found.insert(arc);
+    }
+  return found;
+}
+
 }  // namespace ouro::api

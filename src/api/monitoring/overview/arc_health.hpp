@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <set>
 
 namespace ouro::api {
 
@@ -27,5 +28,9 @@ ArcHealth arc_health(const cluster::View& view, const std::function<bool(NodeId)
 /// count, even if no bucket is stored there. All zero if the region owns no arcs.
 ArcHealth region_arc_health(const cluster::View& view, cluster::RegionId region,
                             const std::function<bool(NodeId)>& up);
+
+/// The arcs that arc_health() would count as unavailable, where a node may serve only some.
+std::set<unsigned> unavailable_arcs(const cluster::View& view,
+                                    const std::function<bool(NodeId, ring::Arc)>& serves);
 
 }  // namespace ouro::api

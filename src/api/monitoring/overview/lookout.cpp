@@ -6,10 +6,20 @@
 
 namespace ouro::api {
 
-Task<OverviewParts> Lookout::look() const {
+Task<OverviewParts> Lookout::look_at_members() const {
   OverviewParts parts;
   DocumentRequest request{"vitals"};
   parts.vitals = co_await documents_.of_all(std::move(request));
+  add_local_state(parts);
+  Published<std::map<NodeId, MemberFindings>>& cache = instruments_.replication->reports;
+  if (const auto earlier = cache.share()) parts.findings = *earlier;
+  update_findings(parts);
+  cache.publish(std::make_shared<const std::map<NodeId, MemberFindings>>(parts.findings));
+  co_return parts;
+}
+
+Task<OverviewParts> Lookout::look() const {
+  OverviewParts parts = co_await look_at_members();
   const Instant deadline = loop_.clock().now() + NodeDocuments::peer_time;
   parts.outstanding = co_await instruments_.administration.outstanding(deadline);
   auto report = co_await instruments_.administration.autopilot(loop_.clock().now() +
@@ -18,6 +28,11 @@ Task<OverviewParts> Lookout::look() const {
   const raft::GroupStatus group = co_await instruments_.administration.group();
   parts.leader = group.leader;
   parts.voters = group.configuration.voters;
+  add_local_state(parts);
+  co_return parts;
+}
+
+void Lookout::add_local_state(OverviewParts& parts) const {
   parts.https = instruments_.https;
   parts.view = instruments_.metadata.view();
   parts.state = instruments_.administration.state();
@@ -28,7 +43,6 @@ Task<OverviewParts> Lookout::look() const {
   parts.reachable = [this](NodeId node) {
     return node == instruments_.self || loop_.peers().reachable(node);
   };
-  co_return parts;
 }
 
 }  // namespace ouro::api

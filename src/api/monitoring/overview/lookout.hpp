@@ -18,8 +18,12 @@ class Lookout {
 
   /// Asks all members, for NodeDocuments::peer_time at most.
   Task<OverviewParts> look() const;
+  /// Only what replication_of() needs, without requests to the metadata leader.
+  Task<OverviewParts> look_at_members() const;
 
  private:
+  void add_local_state(OverviewParts& parts) const;
+
   const Instruments& instruments_;
   const NodeDocuments& documents_;
   Loop& loop_;

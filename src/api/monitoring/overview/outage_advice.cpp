@@ -78,4 +78,10 @@ std::vector<Advice> outage_advice(const Situation& situation) {
   return found;
 }
 
+Advice unavailability_advice(const Replication& replication) {
+  return {Severity::critical, "replicas_unavailable",
+          replication.sentence + " Requests fail until enough replicas are intact and writable",
+          "ouro node logs --level warn"};
+}
+
 }  // namespace ouro::api

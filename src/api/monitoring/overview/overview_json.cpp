@@ -3,12 +3,14 @@
 #include "api/http/json_parts.hpp"
 #include "api/http/region_names.hpp"
 #include "api/http/text.hpp"
+#include "api/monitoring/documents/hints_json.hpp"
 #include "api/monitoring/overview/advice.hpp"
+#include "api/monitoring/overview/advice_words.hpp"
 #include "api/monitoring/overview/autopilot_advice.hpp"
 #include "api/monitoring/overview/last_backup_json.hpp"
 #include "api/monitoring/overview/region_overview.hpp"
+#include "api/monitoring/overview/replication_json.hpp"
 #include "api/monitoring/overview/restore_list.hpp"
-#include "api/monitoring/overview/shard_overview.hpp"
 #include "api/monitoring/overview/table_advice.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
@@ -83,6 +85,32 @@ std::string_view word(cluster::swim::State state) {
                                                   : "dead";
 }
 
+bool is_member_up(const OverviewParts& parts, NodeId node) {
+  if (node == parts.self) return true;
+  const cluster::MemberLiveness* const liveness = parts.liveness->find(node);
+  return parts.reachable(node) &&
+         (liveness == nullptr || liveness->state != cluster::swim::State::dead);
+}
+
+/// Such as "n4 and n5 are joining, n1 is leaving".
+std::string change_summary(const cluster::Change& change, const cluster::View& view) {
+  if (change.aborting) return "a change is being rolled back";
+  std::map<std::string, std::vector<std::string>> nodes_by_verb;
+  for (const auto& [node, action] : change.actions) {
+    std::string verb = action.kind == cluster::ActionKind::join ? "joining" : "leaving";
+    if (action.kind == cluster::ActionKind::adjust) verb = "being rebalanced";
+    if (action.kind == cluster::ActionKind::replace)
+      verb = "replacing " + node_name(action.replaces, view);
+    nodes_by_verb[verb].push_back(node_name(node, view));
+  }
+  std::string text;
+  for (const auto& [verb, nodes] : nodes_by_verb)
+    text += (text.empty() ? "" : ", ") + name_list(nodes) + (nodes.size() > 1 ? " are " : " is ") +
+            verb;
+  if (!text.empty()) return text;
+  return change.bucket ? "a bucket's replication is changing" : "arcs are being rebalanced";
+}
+
 /// Builds the document node by node, and what is to be judged along with it.
 class Overview {
  public:
@@ -108,7 +136,7 @@ class Overview {
     now_.unreachable_quorums = cluster::unreachable_quorums(
         state, [this](NodeId node) { return is_up(node) || regions_.is_cut_off(node); });
     now_.regions = regions_.situation();
-    now_.shard_outages = shards_.outages(state, [this](NodeId node) { return is_up(node); });
+    look_at_replication();
     if (state.change) look_at_change();
     for (const auto& [ends, via] : relays_) {
       now_.broken_links.push_back({ends.first, ends.second, via});
@@ -145,6 +173,8 @@ class Overview {
                     {"full", now_.arcs.full},
                     {"quorum", now_.arcs.quorum},
                     {"unavailable", now_.arcs.unavailable}}},
+                  {"replication", replication_json(now_.replication, *parts_.view)},
+                  {"read_repairs", read_repairs_},
                   {"nodes", std::move(nodes)},
                   {"broken_links", broken_links()},
                   {"hints", hints()},
@@ -162,11 +192,13 @@ class Overview {
     return node == parts_.self ? nullptr : parts_.liveness->find(node);
   }
 
-  bool is_up(NodeId node) const {
-    if (node == parts_.self) return true;
-    const cluster::MemberLiveness* const liveness = seen(node);
-    return parts_.reachable(node) &&
-           (liveness == nullptr || liveness->state != cluster::swim::State::dead);
+  bool is_up(NodeId node) const { return is_member_up(parts_, node); }
+
+  void look_at_replication() {
+    now_.replication = replication_of(parts_);
+    for (const auto& [bucket, shards] : now_.replication.shards)
+      if (shards.without_majority > 0)
+        now_.shard_outages.push_back({bucket, shards.without_majority, shards.total});
   }
 
   void look_at_holders() {
@@ -297,7 +329,7 @@ class Overview {
     situation.version = text_at(vitals, "version");
     situation.storage_problem = text_at(vitals, "storage_problem");
     situation.faults = faults_in(vitals);
-    shards_.add_vitals(node, vitals, situation.faults);
+    read_repairs_ += static_cast<std::uint64_t>(number_at(vitals, "read_repairs"));
     situation.storage_remedy = text_at(vitals, "storage_remedy");
     situation.clock_ahead = told->clock_ahead;
     situation.limits = limits_at(vitals);
@@ -339,32 +371,40 @@ class Overview {
       HintTarget& sum = targets_[name];
       sum.count += static_cast<std::uint64_t>(number_at(target, "count"));
       sum.bytes += static_cast<std::uint64_t>(number_at(target, "bytes"));
+      sum.seconds = std::max(sum.seconds, number_at(target, "remaining_seconds"));
     }
   }
 
   Json hints() const {
     Json targets = Json::object();
-    for (const auto& [name, target] : targets_)
+    for (const auto& [name, target] : targets_) {
       targets[name] = {{"count", target.count}, {"bytes", target.bytes}};
+      if (target.seconds > 0)
+        targets[name]["remaining_seconds"] = static_cast<std::uint64_t>(target.seconds);
+    }
     return {{"count", now_.hints},
             {"bytes", hint_bytes_},
+            {"paused", now_.hints_paused},
             {"oldest_seconds", std::chrono::duration<double>(now_.oldest_hint).count()},
             {"targets", std::move(targets)}};
   }
 
   Json transfers() const {
-    std::size_t left = 0;
-    if (parts_.state->change) {
+    const cluster::Outstanding& rest = parts_.outstanding;
+    Json all{{"arcs", 0},
+             {"bytes", transferred_},
+             {"remaining_bytes", rest.measured ? Json(rest.bytes) : Json()},
+             {"remaining_seconds", rest.seconds ? Json(*rest.seconds) : Json()},
+             {"stalled", rest.stalled}};
+    if (const auto& change = parts_.state->change) {
       const cluster::Progress progress =
           cluster::progress(*parts_.state, cluster::ArcLists(*parts_.state));
-      left = progress.before + progress.write_both + progress.read_new;
+      const std::size_t left = progress.before + progress.write_both + progress.read_new;
+      all["arcs"] = left;
+      all["total_arcs"] = left + progress.after;
+      all["change"] = change_summary(*change, *parts_.view);
     }
-    const cluster::Outstanding& rest = parts_.outstanding;
-    return {{"arcs", left},
-            {"bytes", transferred_},
-            {"remaining_bytes", rest.measured ? Json(rest.bytes) : Json()},
-            {"remaining_seconds", rest.seconds ? Json(*rest.seconds) : Json()},
-            {"stalled", rest.stalled}};
+    return all;
   }
 
   static Json advice_entries(const std::vector<Advice>& advice) {
@@ -381,20 +421,45 @@ class Overview {
 
   struct HintTarget {
     std::uint64_t count = 0, bytes = 0;
+    double seconds = 0;  // until the slowest sender is done
   };
 
   const OverviewParts& parts_;
   RegionOverview regions_;
-  ShardOverview shards_;
   std::map<cluster::RegionId, std::uint64_t> weights_;
   Situation now_;
   std::uint64_t hint_bytes_ = 0;
+  std::uint64_t read_repairs_ = 0;
   std::uint64_t transferred_ = 0;
   std::map<std::string, HintTarget> targets_;
   std::map<std::pair<std::string, std::string>, std::string> relays_;  // by the ends of a link
 };
 
 }  // namespace
+
+void update_findings(OverviewParts& parts) {
+  constexpr Duration kept_for = std::chrono::seconds(5);
+  std::erase_if(parts.findings,
+                [&](const auto& member) { return parts.now - member.second.arcs.at > kept_for; });
+  for (const cluster::Node& node : parts.view->nodes()) {
+    const auto told = std::ranges::find(parts.vitals, node.name, &NodeDocument::node);
+    if (told == parts.vitals.end() || told->error == "unreachable") {
+      parts.findings.erase(node.id);
+    } else if (told->error.empty()) {
+      parts.findings[node.id] = parse_findings(Json::parse(told->text, nullptr, false));
+      parts.findings[node.id].arcs.at = parts.now;
+    }
+  }
+}
+
+Replication replication_of(const OverviewParts& parts) {
+  std::map<NodeId, MemberFindings> members = parts.findings;
+  for (const cluster::Node& node : parts.view->nodes()) {
+    members[node.id].up = is_member_up(parts, node.id);
+    members[node.id].serving = cluster::is_serving(*parts.liveness, node.id);
+  }
+  return judge_replication(*parts.view, members);
+}
 
 std::string overview_json(const OverviewParts& parts) { return Overview(parts).build(); }
 

@@ -5,9 +5,11 @@
 
 #include "api/http/json.hpp"
 #include "api/monitoring/documents/document.hpp"
+#include "api/monitoring/overview/replication.hpp"
 #include "cluster/administration.hpp"
 #include "cluster/planning/autopilot_report.hpp"
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -28,7 +30,13 @@ struct OverviewParts {
   std::vector<NodeId> voters{};                  ///< Of the metadata group.
   cluster::Outstanding outstanding{};            ///< Of the running change.
   std::vector<cluster::AutoRefusal> refusals{};  ///< Of the autopilot.
+  std::map<NodeId, MemberFindings> findings{};   ///< See update_findings().
 };
+
+/// Takes `findings` from `vitals`. The earlier report of a member that did not respond stays for a
+/// few seconds, so that one late response does not change the verdict.
+void update_findings(OverviewParts& parts);
+Replication replication_of(const OverviewParts& parts);
 
 std::string overview_json(const OverviewParts& parts);
 

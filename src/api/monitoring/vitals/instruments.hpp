@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/http/node_fault.hpp"
+#include "api/monitoring/overview/replication_cache.hpp"
 #include "api/monitoring/vitals/storage_report.hpp"
 #include "base/node_id.hpp"
 #include "cluster/administration.hpp"
@@ -19,6 +20,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -85,6 +87,9 @@ struct Instruments {
   std::function<WorkerReport()> workers = [] { return WorkerReport(); };  ///< Any thread.
   /// Empty unless this node is the metadata leader. Any thread.
   std::function<cluster::AutopilotReport()> autopilot = [] { return cluster::AutopilotReport(); };
+  /// Any thread.
+  std::function<kv::ArcFindings(Instant)> arc_findings = [](Instant) { return kv::ArcFindings(); };
+  std::shared_ptr<ReplicationCache> replication = std::make_shared<ReplicationCache>();
 };
 
 }  // namespace ouro::api

@@ -12,6 +12,11 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration interval = 1s;
+/// The verdict is kept current for so long after the metrics were read.
+constexpr Duration scrape_interval_max = 10min;
+/// So that each node answers at most four requests a second, whatever the size of the cluster.
+constexpr Duration verdict_interval_per_node = 250ms;
+constexpr Duration verdict_interval_min = 2s;
 
 }  // namespace
 
@@ -24,7 +29,8 @@ Observatory::Observatory(Instruments instruments, Traffic traffic, Loop& loop,
       copies_(
           {documents, instruments_.metadata, loop, *this, instruments_.self, recorder_.history()}),
       metrics_(instruments_, recorder_, std::move(traffic)),
-      hub_(instruments_, documents, recorder_, loop, std::move(run)) {}
+      hub_(instruments_, documents, recorder_, loop, std::move(run)),
+      lookout_(instruments_, documents, loop) {}
 
 void Observatory::start() {
   due_ = copies_due_ = loop_.clock().now();
@@ -37,10 +43,24 @@ Task<WorkerStep> Observatory::step() {
     copies_due_ = due_ + HistoryCopies::interval;
     spawn(copies_.refresh());
   }
+  if (instruments_.replication->scraped.exchange(false))
+    scraped_until_ = due_ + scrape_interval_max;
+  if (due_ >= scraped_until_)
+    instruments_.replication->verdict.publish(nullptr);
+  else if (due_ >= verdict_due_)
+    spawn(refresh_verdict());
   co_await hub_.tick();
   const Instant now = loop_.clock().now();
   due_ = std::max(due_ + interval, now);
   co_return WorkerStep::idle(due_ - now);
+}
+
+Task<void> Observatory::refresh_verdict() {
+  const auto nodes = std::ssize(instruments_.metadata.view()->nodes());
+  verdict_due_ = due_ + std::max<Duration>(verdict_interval_min, nodes * verdict_interval_per_node);
+  const OverviewParts parts = co_await lookout_.look_at_members();
+  instruments_.replication->verdict.publish(
+      std::make_shared<const Replication>(replication_of(parts)));
 }
 
 HealthSigns Observatory::signs(Instant now) const {

@@ -31,6 +31,7 @@ class Observatory final : public Worker {
 
  private:
   Task<WorkerStep> step() override;
+  Task<void> refresh_verdict();
 
   const Instruments instruments_;
   Loop& loop_;
@@ -38,7 +39,10 @@ class Observatory final : public Worker {
   HistoryCopies copies_;
   Metrics metrics_;
   EventHub hub_;
+  Lookout lookout_;
   Instant due_{};
+  Instant verdict_due_{};
+  Instant scraped_until_{};
   Instant copies_due_{};
 };
 

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <map>
 #include <utility>
 
@@ -41,6 +42,35 @@ std::map<std::string, std::vector<unsigned>> stalled_shards_in(const strong::Rep
   return stalled;
 }
 
+MemberFindings own_findings(const Instruments& instruments, const HintsOwed& hints, Instant now) {
+  using kv::ReplicaState;
+  constexpr double hint_overdue_seconds = 5;
+  MemberFindings findings{.arcs = instruments.arc_findings(now)};
+  for (const auto& [name, target] : hints.targets)
+    if (target.count > 0 && target.oldest_seconds >= hint_overdue_seconds)
+      findings.overdue_hints.insert(name);
+  const std::shared_ptr<const cluster::View> view = instruments.metadata.view();
+  const strong::Report report = instruments.shards();
+  for (const strong::ReplicaReport& replica : report.replicas) {
+    ShardFindings& found = findings.shards[replica.bucket];
+    if (!replica.problem.empty())
+      note_state(found.states, instruments.self, replica.shard, ReplicaState::down);
+    if (replica.incomplete || replica.forgot)
+      note_state(found.states, instruments.self, replica.shard, ReplicaState::rebuilding);
+    if (replica.corrupt_values)
+      note_state(found.states, instruments.self, replica.shard, ReplicaState::behind);
+    if (!replica.leads) continue;
+    if (replica.knows_followers) found.verified.insert(replica.shard);
+    if (replica.corrupt_values || replica.out_of_space ||
+        replica.split == strong::SplitStage::lost_rows)
+      found.failing.insert(replica.shard);
+    for (const cluster::Node& node : view->nodes())
+      if (std::ranges::count(replica.missing_names, node.name) > 0)
+        note_state(found.states, node.id, replica.shard, ReplicaState::behind);
+  }
+  return findings;
+}
+
 }  // namespace
 
 Recorder::Recorder(const Instruments& instruments, Loop& loop, NodeDocuments& documents)
@@ -72,6 +102,8 @@ Task<void> Recorder::tick() {
   vitals_.memory_budget = instruments_.memory_budget;
   vitals_.loop_lag_us = loop_lag_us(from, to);
   vitals_.hints = owed ? parse_hints(*owed) : HintsOwed();
+  estimate_hint_delivery();
+  vitals_.read_repairs = to.read_repairs;
   vitals_.transfers = incoming.size();
   vitals_.transferred = 0;
   for (const cluster::IncomingArc& arc : incoming) vitals_.transferred += arc.bytes;
@@ -155,6 +187,23 @@ void Recorder::note_dropped_hints() {
   vitals_.hints_dropped = dropped - dropped_.front();
 }
 
+// From the peak within the window, because delivery may have begun only just now.
+void Recorder::estimate_hint_delivery() {
+  owed_.push_back(vitals_.hints);
+  if (owed_.size() > readings_.size()) owed_.pop_front();
+  for (auto& [name, target] : vitals_.hints.targets) {
+    std::uint64_t peak = target.count + 1;
+    for (std::size_t i = 0; i < owed_.size(); ++i) {
+      if (owed_[i].targets[name].count < peak) continue;
+      peak = owed_[i].targets[name].count;
+      const std::chrono::duration<double> passed = readings_.back().at - readings_[i].at;
+      target.remaining_seconds =
+          static_cast<std::uint64_t>(std::ceil(passed.count() * static_cast<double>(target.count) /
+                                               static_cast<double>(peak - target.count)));
+    }
+  }
+}
+
 void Recorder::add_row() {
   const Readings& to = readings_.back();
   const Readings& from = readings_.size() > 1 ? readings_[readings_.size() - 2] : to;
@@ -203,8 +252,9 @@ void Recorder::add_row() {
 Task<std::string> Recorder::tell_vitals(DocumentRequest) const {
   DocumentRequest request{"trust"};
   const Result<std::string> trust = co_await documents_.own(std::move(request));
-  if (!trust) co_return vitals_json(vitals_);
-  co_return vitals_json(vitals_, *trust);
+  const MemberFindings findings = own_findings(instruments_, vitals_.hints, loop_.clock().now());
+  if (!trust) co_return vitals_json(vitals_, "{}", findings);
+  co_return vitals_json(vitals_, *trust, findings);
 }
 
 }  // namespace ouro::api

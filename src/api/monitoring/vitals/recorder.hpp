@@ -36,6 +36,7 @@ class Recorder {
   void look_at_storage(const strong::Report& shards);
   void look_at_regions();
   void note_dropped_hints();
+  void estimate_hint_delivery();
   void add_row();
 
   const Instruments& instruments_;
@@ -43,6 +44,7 @@ class Recorder {
   NodeDocuments& documents_;
   std::deque<Readings> readings_;      // of the last seconds, the newest last
   std::deque<std::uint64_t> dropped_;  // hints, all told, at the ends of the last minutes
+  std::deque<HintsOwed> owed_;         // at the times of readings_
   std::uint64_t ticks_ = 0;
   double cores_used_ = 0;
   double storage_pressure_ = 0;

@@ -21,6 +21,8 @@ namespace ouro::api {
 struct HintsOwed {
   struct Target {
     std::uint64_t count = 0, bytes = 0;
+    double oldest_seconds = 0;
+    std::uint64_t remaining_seconds = 0;  ///< At the recent rate; 0 unless the count is falling.
   };
   std::uint64_t count = 0, bytes = 0;
   double oldest_seconds = 0;
@@ -55,6 +57,7 @@ struct Vitals {
   double loop_lag_us = 0;
   HintsOwed hints;
   std::uint64_t hints_dropped = 0;  ///< Within the last ten minutes.
+  std::uint64_t read_repairs = 0;   ///< Since the start.
   std::uint64_t transfers = 0;      ///< Arcs on their way to this node,
   std::uint64_t transferred = 0;    ///< and how many bytes of them have come.
   std::string storage_problem;      ///< Why no writes are taken; empty: they are.

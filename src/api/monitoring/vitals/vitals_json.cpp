@@ -1,6 +1,7 @@
 #include "api/monitoring/vitals/vitals_json.hpp"
 
 #include "api/http/json_parts.hpp"
+#include "api/monitoring/overview/replication_json.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -29,7 +30,9 @@ Json hints_entry(const Vitals& vitals) {
   const HintsOwed& hints = vitals.hints;
   Json targets = Json::object();
   for (const auto& [name, target] : hints.targets)
-    targets[name] = {{"count", target.count}, {"bytes", target.bytes}};
+    targets[name] = {{"count", target.count},
+                     {"bytes", target.bytes},
+                     {"remaining_seconds", target.remaining_seconds}};
   return {{"count", hints.count},
           {"bytes", hints.bytes},
           {"oldest_seconds", hints.oldest_seconds},
@@ -142,7 +145,8 @@ Value member_of(const Json& object, const char* name) {
 
 }  // namespace
 
-std::string vitals_json(const Vitals& vitals, const std::string& trust) {
+std::string vitals_json(const Vitals& vitals, const std::string& trust,
+                        const MemberFindings& findings) {
   const auto per_second = [&](Operation operation) {
     return short_number(vitals.speed[operation].per_second);
   };
@@ -168,6 +172,8 @@ std::string vitals_json(const Vitals& vitals, const std::string& trust) {
                 {"limits", limits_entry(has)},
                 {"hints", hints_entry(vitals)},
                 {"transfers", {{"arcs", vitals.transfers}, {"bytes", vitals.transferred}}},
+                {"read_repairs", vitals.read_repairs},
+                {"replicas", findings_json(findings)},
                 {"storage_problem", vitals.storage_problem},
                 {"faults", faults_entry(vitals)},
                 {"relayed", relayed_entry(vitals)},
@@ -220,7 +226,8 @@ HintsOwed parse_hints(const std::string& document) {
   for (const Json& target : *targets) {
     if (!target.is_object() || !target.contains("node") || !target["node"].is_string()) continue;
     owed.targets[target["node"].get<std::string>()] = {member_of<std::uint64_t>(target, "hints"),
-                                                       member_of<std::uint64_t>(target, "bytes")};
+                                                       member_of<std::uint64_t>(target, "bytes"),
+                                                       member_of<double>(target, "oldest_seconds")};
   }
   return owed;
 }

@@ -3,6 +3,7 @@
 // Pure.
 #pragma once
 
+#include "api/monitoring/overview/replication.hpp"
 #include "api/monitoring/vitals/history.hpp"
 #include "api/monitoring/vitals/vitals.hpp"
 
@@ -14,7 +15,8 @@ namespace ouro::api {
 
 /// A node's entry in /v1/overview, but for what the asked node knows better; and "row": the values
 /// of series_names. `trust` is the node document of that name.
-std::string vitals_json(const Vitals& vitals, const std::string& trust = "{}");
+std::string vitals_json(const Vitals& vitals, const std::string& trust = "{}",
+                        const MemberFindings& findings = {});
 
 struct NamedHistory {
   std::string node;

@@ -70,6 +70,11 @@ double p99_us(const Readings& from, const Readings& to, HistogramCounts Readings
   return microseconds((to.*times).since(from.*times).percentile(0.99));
 }
 
+bool is_read_pool_saturated(const Readings& from, const Readings& to) {
+  const HistogramCounts waits = to.read_wait.since(from.read_wait);
+  return waits.total() >= 20 && microseconds(waits.percentile(0.9)) > 100'000;
+}
+
 double mean_sync_us(const Readings& from, const Readings& to) {
   const double syncs = rate_of(from, to, &Readings::syncs);
   return syncs > 0 ? rate_of(from, to, &Readings::sync_us) / syncs : 0;

@@ -47,6 +47,9 @@ double rate_of(const Readings& from, const Readings& to, std::uint64_t Readings:
 /// The 99th percentile of the times that were recorded between two readings.
 double p99_us(const Readings& from, const Readings& to, HistogramCounts Readings::*times);
 
+/// Whether a tenth of the jobs of the read pool, and more than a few, waited for over 100 ms.
+bool is_read_pool_saturated(const Readings& from, const Readings& to);
+
 /// 0 if there was no sync.
 double mean_sync_us(const Readings& from, const Readings& to);
 

@@ -110,6 +110,13 @@ Task<void> Recorder::tick() {
   vitals_.faults = instruments_.faults ? instruments_.faults() : std::vector<NodeFault>();
   for (NodeFault& fault : tls_faults(vitals_.resources.tls, vitals_.now))
     vitals_.faults.push_back(std::move(fault));
+  if (is_read_pool_saturated(from, to))
+    vitals_.faults.push_back(
+        {.code = "read_pool_saturated",
+         .text = "queues its disk reads for over 100 ms: run fewer scans and queries at once, or "
+                 "add memory or IOPS. Raise read_threads only if the disk and CPUs have room",
+         .fix = "ouro debug slow",
+         .advisory = true});
   const strong::Report shards = instruments_.shards();
   vitals_.stalled_shards = stalled_shards_in(shards);
   vitals_.relayed = relayed_peers(instruments_);

@@ -7,6 +7,7 @@ import { after, before, describe, it } from 'node:test';
 import { Demo, openBrowser, ouro, seriousBarriers, until } from './cluster.mjs';
 
 let demo, browser, page;
+const dialogs = { count: 0, accept: true };
 
 const json = async (method, path, body) => {
   const response = await demo.ask(path, { method, body: JSON.stringify(body) });
@@ -39,10 +40,39 @@ async function save() {
 before(async () => {
   [demo, browser] = await Promise.all([Demo.start(1), openBrowser()]);
   page = await browser.newPage();
+  page.on('dialog', (dialog) => {
+    ++dialogs.count;
+    return dialogs.accept ? dialog.accept() : dialog.dismiss();
+  });
 });
 after(async () => {
   await browser?.close();
   await demo?.end();
+});
+
+it('asks before an edit is discarded, but not if nothing would be lost', async (t) => {
+  for (const key of ['a', 'b']) await operate('put', { bucket: 'drafts', key }, { value: key });
+  await show({ bucket: 'drafts', key: 'a' });
+  Object.assign(dialogs, { count: 0, accept: false });
+  t.after(() => (dialogs.accept = true));
+  await press('Edit');
+  await press('Cancel');
+  await append('!');
+  await press('Cancel');
+  await follow('b');
+  await until(async () => dialogs.count === 2 && page.url().endsWith('key=a'), 'the page stays');
+  assert.equal(await editor().inputValue(), 'a!');
+  await save();
+  await follow('b');
+  await page.getByRole('region', { name: 'b', exact: true }).waitFor();
+  assert.equal(dialogs.count, 2);
+});
+
+it('shows the warning of a response until the user goes elsewhere', async () => {
+  await show({ bucket: 'misspelled' });
+  await page.locator('.notice', { hasText: 'misspelled' }).waitFor();
+  await follow('Buckets');
+  await page.locator('.notice').waitFor({ state: 'detached' });
 });
 
 describe('the data browser', () => {

@@ -127,6 +127,7 @@ it('asks for the key prefix of an index with a delimiter, and drops the index', 
   await create({ Name: 'by-n', Fields: 'n', Delimiter: '/' });
   await indexRow('by-n').getByText('ready').waitFor();
   await follow('Keys');
+  await page.getByRole('form', { name: 'Query form' }).getByLabel('Index').selectOption('by-n');
   await page.getByLabel('Keys under').fill('t2/');
   await query('{"n": 1}', '1 key on this page');
   assert.deepEqual(await keys(), ['t2/a']);

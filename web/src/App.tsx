@@ -2,6 +2,7 @@
 
 import type { FunctionComponent } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { warnings } from './api/warnings';
 import { clock } from './model/format';
 import type { Verb } from './model/permissions';
 import { Sign, type Mood } from './parts/basic';
@@ -114,6 +115,12 @@ function Notices() {
       )}
       {from && mode !== 'lost' && <p class="notice">{from} stopped responding, so this page moved to {self.value || 'another node'}.</p>}
       {live.value.leaving && mode !== 'lost' && <p class="notice">{self.value} is shutting down.</p>}
+      {warnings.value.map((text) => (
+        <p key={text} class="notice">
+          <Sign mood="warning">{text}</Sign>
+          <button type="button" onClick={() => (warnings.value = warnings.value.filter((other) => other !== text))}>Dismiss</button>
+        </p>
+      ))}
     </div>
   );
 }

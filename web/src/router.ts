@@ -13,7 +13,16 @@ function parse(hash: string): Place {
 }
 
 export const place = signal(parse(location.hash));
-addEventListener('hashchange', () => (place.value = parse(location.hash)));
+
+/** An open editor has changes that leaving would lose. */
+export const unsaved = signal(false);
+export const mayDiscard = (): boolean => !unsaved.value || confirm('Discard your unsaved changes?');
+
+addEventListener('beforeunload', (event) => unsaved.value && event.preventDefault());
+addEventListener('hashchange', ({ oldURL }) => {
+  if (mayDiscard()) place.value = parse(location.hash);
+  else history.pushState(null, '', oldURL);
+});
 
 /** Members that are undefined or empty are left out. */
 export function href(view: string, query: Record<string, string | number | undefined> = {}): string {

@@ -199,3 +199,11 @@ it('creates a unique index on a prefix of a strong bucket', async () => {
   await act(() => void created.dispatchEvent(new Event('submit')));
   await vi.waitFor(() => expect(bodies).toEqual([{ fields: ['email'], prefix: 'u/', unique: true }]));
 });
+
+it('preselects only an index that covers the bucket, and names the prefix of others', async () => {
+  const kinds = [{ prefix: 'user/' }, { delimiter: '/' }, { state: 'building' }, { ignore_case: ['a'] }, {}];
+  answerWith(async () => Response.json({ indexes: kinds.map((kind, i) => ({ name: `i${i}`, fields: ['a'], state: 'ready', ...kind })) }));
+  render(<Search bucket="b" prefix="" />, root);
+  await vi.waitFor(() => expect(root.querySelector('option')?.textContent).toBe('i0 (keys under user/)'), 4000);
+  expect(root.querySelector('select')!.value).toBe('i4');
+});

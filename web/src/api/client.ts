@@ -2,8 +2,10 @@
 
 import { signal } from '@preact/signals';
 import { keyBytes } from '../model/bytes';
+import type { Word } from '../model/shell';
 import { session, token } from '../session';
 import type { KeyName } from './types';
+import { warningListener } from './warnings';
 
 /** What a node answered instead of what was asked for (application/problem+json). */
 export class Problem extends Error {
@@ -34,6 +36,9 @@ const root = new URL('..', location.href.replace(/[?#].*/, ''));
 
 export const addressOf = (path: string) => new URL(path.slice(1), root);
 
+/** The command that makes the same GET request. It names the token's variable, never the token. */
+export const curlWords = (path: string): Word[] => ['curl', ...(token ? ['-H', { text: 'Authorization: Bearer ', variable: 'OURO_TOKEN' }] : []), addressOf(path).href];
+
 const overNetwork: Transport = (path, init) => fetch(addressOf(path), { cache: 'no-store', ...init });
 
 let transport = overNetwork;
@@ -47,9 +52,11 @@ export function answerWith(other: Transport): void {
 export async function send(path: string, init: RequestInit = {}): Promise<Response> {
   const headers = new Headers(init.headers);
   if (token && !headers.has('Authorization')) headers.set('Authorization', `Bearer ${token}`);
+  const noteWarnings = warningListener();
   try {
     const response = await transport(path, { signal: AbortSignal.timeout(15_000), ...init, headers });
     if (response.status === 401) session.value = 'asked';
+    noteWarnings(response);
     return response;
   } catch (error) {
     throw noAnswer(error);

@@ -1,7 +1,7 @@
 // One key: its value, or its siblings side by side until somebody says which is right.
 
 import { useEffect, useState } from 'preact/hooks';
-import { addressOf, keyPath, keyWrites, type Problem } from '../api/client';
+import { curlWords, keyPath, keyWrites, type Problem } from '../api/client';
 import type { KeyName } from '../api/types';
 import { read, readExactly, remove, write, type Attributes, type Found, type Version } from '../api/values';
 import { keyText, utf8, type Bytes } from '../model/bytes';
@@ -11,7 +11,7 @@ import { operands } from '../model/shell';
 import { differing, editableText, hex, indented, isText, lookOf, type Look } from '../model/value';
 import { Act, Command, Panel, Refusal, Sign, Switch } from '../parts/basic';
 import { href } from '../router';
-import { may, mayKey, token } from '../session';
+import { may, mayKey } from '../session';
 import { Counter } from './typed/Counter';
 import { Document } from './typed/Document';
 import { Members } from './typed/Members';
@@ -102,11 +102,10 @@ function summaryOf({ versions: [{ type, size, bytes: shown, modified, expires }]
 }
 
 function Commands({ name, context }: { name: KeyName; context: string }) {
-  const authorization = token ? ['-H', { text: 'Authorization: Bearer ', variable: 'OURO_TOKEN' }] : [];
   return (
     <>
       <h3>Equivalent commands</h3>
-      <Command name="curl command" words={['curl', ...authorization, addressOf(keyPath('/v1/kv', name)).href]} />
+      <Command name="curl command" words={curlWords(keyPath('/v1/kv', name))} />
       {name.key !== undefined && <Command name="command" words={['ouro', 'get', ...operands(name.bucket, name.key)]} />}
       {context && <details><summary>Context</summary><p>Send this as <code>Ouro-Context</code> with a write to replace the values shown.</p><code>{context}</code></details>}
     </>

@@ -1,11 +1,11 @@
 // The form in which a value is edited as text.
 
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { Attributes } from '../api/values';
 import { utf8, type Bytes } from '../model/bytes';
 import { indented, type EditableText } from '../model/value';
 import { Act, Sign } from '../parts/basic';
-import { editing } from '../state';
+import { useEditing } from '../parts/editing';
 
 export type Draft = EditableText & { attributes: Attributes };
 
@@ -22,10 +22,7 @@ export function ValueEditor({ draft, onSave, onEnd }: { draft: Draft; onSave: (b
   const storedType = new TextDecoder().decode(draft.attributes.type);
   const [text, setText] = useState(draft.text);
   const [type, setType] = useState(storedType);
-  useEffect(() => {
-    editing.value = true;
-    return () => void (editing.value = false);
-  }, []);
+  const cancel = useEditing(text !== draft.text || type !== storedType, onEnd);
   const isJson = /json/.test(type);
   const error = isJson ? jsonError(text) : '';
   const save = () => onSave(utf8(text.replaceAll('\n', draft.lineEnd)), { ...draft.attributes, ...(type !== storedType && { type: utf8(type) }) });
@@ -38,7 +35,7 @@ export function ValueEditor({ draft, onSave, onEnd }: { draft: Draft; onSave: (b
         <div class="buttons">
           <Act allowed kind="main" run={save}>Save</Act>
           {isJson && <button type="button" disabled={!!error} onClick={() => setText(indented(text))}>Indent</button>}
-          <button type="button" onClick={onEnd}>Cancel</button>
+          <button type="button" onClick={cancel}>Cancel</button>
         </div>
       </div>
     </div>

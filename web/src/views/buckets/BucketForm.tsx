@@ -1,13 +1,14 @@
 // The form that creates a bucket or edits its properties. Like `ouro bucket set`, it asks before a risky change.
 
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { bucketPath, getForEdit, patch, problemOf, put, send } from '../../api/client';
 import type { Bucket, BucketSize } from '../../api/types';
 import { effectiveEdits, fieldText, patchBody, propertiesOf, requestBody, type Edits, type Property } from '../../model/properties';
 import { operands } from '../../model/shell';
 import { Act, Command, Sign } from '../../parts/basic';
-import { editing } from '../../state';
+import { useEditing } from '../../parts/editing';
+import { unsaved } from '../../router';
 import { Purposes } from './Purposes';
 
 function Field({ property: { name, help, choices }, value, onChange }: { property: Property; value: string; onChange: (value: string) => void }) {
@@ -44,12 +45,9 @@ export function BucketForm({ bucket, onSaved, onCancel }: Props): JSX.Element {
   const [name, setName] = useState(bucket.name);
   const [typed, setTyped] = useState<Edits>({});
   const [warned, setWarned] = useState({ change: '', warnings: [] as string[] });
-  useEffect(() => {
-    editing.value = true;
-    return () => void (editing.value = false);
-  }, []);
   const edits = effectiveEdits(bucket, typed);
   const assignments = Object.entries(edits).map(([property, text]) => `${property}=${text}`);
+  const cancel = useEditing(assignments.length > 0 || name !== bucket.name, onCancel);
   // A confirmation holds only for the change that was warned about.
   const change = JSON.stringify([name, edits]);
   const shown = warned.change === change ? warned.warnings : [];
@@ -61,6 +59,7 @@ export function BucketForm({ bucket, onSaved, onCancel }: Props): JSX.Element {
     const { warnings } = confirmed ? { warnings: [] } : await write<{ warnings: string[] }>(`${path}?dry_run=warnings`, body);
     if (warnings.length) return setWarned({ change, warnings });
     await write(path, body);
+    unsaved.value = false;
     onSaved(name);
   };
   const fields = (
@@ -81,7 +80,7 @@ export function BucketForm({ bucket, onSaved, onCancel }: Props): JSX.Element {
       )}
       <div class="buttons">
         <Act allowed kind="main" disabled={creates ? !name : !assignments.length} run={() => save(false)}>{creates ? 'Create bucket' : 'Save properties'}</Act>
-        <button type="button" onClick={onCancel}>Cancel</button>
+        <button type="button" onClick={cancel}>Cancel</button>
       </div>
       {shown.length > 0 && (
         <div role="alert">

@@ -3,7 +3,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { keyWrites } from '../../api/client';
-import { runQuery, type Index, type Match, type QueryResult } from '../../api/indexes';
+import { matches_per_page, runQuery, type Index, type Match, type QueryResult } from '../../api/indexes';
 import { keyText } from '../../model/bytes';
 import { excerpt } from '../../model/fields';
 import { count, plural } from '../../model/format';
@@ -35,6 +35,9 @@ function summary({ count: matches, examined, cursor }: QueryResult, counting: bo
   return `${found}; ${count(examined)} examined.`;
 }
 
+/** Whether a query finds the same keys through this index as without one. */
+const coversBucket = ({ state, prefix, delimiter, ignore_case = [] }: Index) => state === 'ready' && !prefix && !delimiter && !ignore_case.length;
+
 function Totals({ form, result: { totals, cursor } }: { form: QueryForm; result: QueryResult }) {
   if (!totals || !aggregates.some((name) => form[name])) return null;
   const rows = [...totals.groups(), { value: 'All matches', ...totals.overall }];
@@ -48,7 +51,8 @@ function Totals({ form, result: { totals, cursor } }: { form: QueryForm; result:
   );
 }
 
-function Results({ bucket, run: { form, counting } }: { bucket: string; run: Run }) {
+function Results({ bucket, index, run: { form, counting } }: { bucket: string; index?: Index; run: Run }) {
+  const under = form.prefix || index?.prefix;
   const [cursors, setCursors] = useState<string[]>([]);
   // A write refreshes a page of matches, but not a count, which may read the whole bucket.
   const { data, problem } = useAsked(counting ? 'count' : `page ${cursors.length} after ${keyWrites.value} writes`, 0, () => runQuery(bucket, form, counting, cursors[cursors.length - 1]));
@@ -64,6 +68,8 @@ function Results({ bucket, run: { form, counting } }: { bucket: string; run: Run
   return (
     <div ref={list} class="matches" tabIndex={-1} role="group" aria-label="Query result">
       {data ? <p role="status">{summary(data, counting)}</p> : <Refusal problem={problem} what="queries" />}
+      {data && under && <p><Sign mood="info">Only keys under <code>{under}</code> were searched.</Sign></p>}
+      {data?.cursor && !counting && data.count < matches_per_page && <p><Sign mood="warning">The search is not finished. More matches continues it.</Sign></p>}
       <Missed what="Keys" nodes={data?.missed} />
       {data && <Totals form={form} result={data} />}
       {data && data.matches.length > 0 && (
@@ -89,7 +95,7 @@ export function Query({ bucket, indexes, prefix }: { bucket: string; indexes: In
   const shared = formInAddress();
   const [edits, setEdits] = useState<Partial<QueryForm>>(shared ?? {});
   const [run, setRun] = useState<Run | null>(shared && { form: shared, counting: false, round: 0 });
-  const index = edits.index === undefined ? indexes[0] : indexes.find(({ name }) => name === edits.index);
+  const index = edits.index === undefined ? indexes.find(coversBucket) : indexes.find(({ name }) => name === edits.index);
   const form: QueryForm = { where: '', prefix, fields: '', reverse: false, ...edits, index: index?.name ?? '' };
   const [expanded, setExpanded] = useState(false);
   const newKey = useNewKey(bucket, prefix);
@@ -116,7 +122,7 @@ export function Query({ bucket, indexes, prefix }: { bucket: string; indexes: In
   );
   const prefixField = field('prefix', 'Keys under', index ? `t1${index.delimiter}` : 'all keys');
   const optionsSet = [!index && form.prefix, form.fields, form.reverse, ...aggregates.map((name) => form[name])].filter(Boolean).length;
-  const choices = [...indexes.map(({ name }) => ({ value: name, label: name })), { value: '', label: 'None: read every key' }];
+  const choices = [...indexes.map(({ name, prefix: only }) => ({ value: name, label: only ? `${name} (keys under ${only})` : name })), { value: '', label: 'None: read every key' }];
   return (
     <>
       <form aria-label="Query form" onSubmit={submit}>
@@ -144,7 +150,7 @@ export function Query({ bucket, indexes, prefix }: { bucket: string; indexes: In
         )}
       </form>
       {run && newKey.form}
-      {run && <Results key={run.round} bucket={bucket} run={run} />}
+      {run && <Results key={run.round} bucket={bucket} index={indexes.find(({ name }) => name === run.form.index)} run={run} />}
     </>
   );
 }

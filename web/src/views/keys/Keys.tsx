@@ -104,7 +104,7 @@ export function Keys({ bucket, prefix, chosen }: { bucket: string; prefix: strin
           rows={data.items}
           id={({ key, key_base64 }) => JSON.stringify([key, key_base64])}
           chosen={isChosen}
-          empty="No matching keys."
+          empty={data.more ? `No keys so far. Next ${page} continues the scan.` : 'No matching keys.'}
           columns={[{ name: 'Key', by: keyText, cell: link }, { name: 'Preview', cell: preview }, ...(namesOnly ? [] : valueColumns)]}
         />
       )}

@@ -7,7 +7,7 @@ import { mergePatch, parseDocument } from '../../model/document';
 import { indented } from '../../model/value';
 import { useAsked } from '../../parts/asked';
 import { Refusal, Sign } from '../../parts/basic';
-import { editing } from '../../state';
+import { useEditing } from '../../parts/editing';
 import { expiryText, KeyButtons, mayChange, useActions, type Actions } from './actions';
 
 /** The write that turns `stored` (null: no document) into `text`, or the reason why there is none. */
@@ -22,13 +22,11 @@ function writeFor(stored: string | null, text: string): Write | Error {
 }
 
 function Editor({ stored, actions, onEnd }: { stored: string | null; actions: Actions; onEnd: () => void }) {
-  const [text, setText] = useState(() => indented(stored ?? '{}'));
+  const original = useMemo(() => indented(stored ?? '{}'), [stored]);
+  const [text, setText] = useState(original);
   const area = useRef<HTMLTextAreaElement>(null);
-  useEffect(() => {
-    area.current?.focus();
-    editing.value = true;
-    return () => void (editing.value = false);
-  }, []);
+  useEffect(() => area.current?.focus(), []);
+  const cancel = useEditing(text !== original, onEnd);
   const write = useMemo(() => writeFor(stored, text), [stored, text]);
   const invalid = write instanceof Error;
   const save = async () => {
@@ -47,7 +45,7 @@ function Editor({ stored, actions, onEnd }: { stored: string | null; actions: Ac
       {!invalid && stored !== null && <pre class="patch" tabIndex={0} role="group" aria-label="Merge patch">{write.body}</pre>}
       <div class="buttons">
         <button type="button" class="main" onClick={() => actions.run(save)}>Save</button>
-        <button type="button" onClick={onEnd}>Cancel</button>
+        <button type="button" onClick={cancel}>Cancel</button>
       </div>
     </div>
   );

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
 import { Demo, openBrowser, seriousBarriers, until } from './cluster.mjs';
 
-const views = ['overview', 'ring', 'ring?as=matrix&by=load', 'ring?as=table&by=bytes', 'nodes?node=n1', 'transfers', 'plan', 'data?bucket=cities&key=lisbon', 'data?bucket=cities', 'data', 'data?bucket=cities&tab=properties', 'data?new=bucket', 'activity', 'activity?of=logs', 'metrics', 'access'];
+const views = ['overview', 'ring', 'ring?as=matrix&by=load', 'ring?as=table&by=bytes', 'nodes?node=n1', 'transfers', 'plan', 'data?bucket=cities&key=lisbon', 'data?bucket=cities', 'data', 'data?bucket=cities&tab=properties', 'data?new=bucket', 'activity', 'activity?of=logs', 'activity?of=slow', 'metrics', 'access'];
 
 let demo, browser, complaints;
 const asked = new Set(); // what pages asked of nodes
@@ -217,6 +217,17 @@ describe('the dashboard', () => {
     assert.equal(await page.locator('tbody th').first().innerText(), String(arc));
     await page.getByRole('radio', { name: 'Ring' }).check();
     await page.locator('.bands .p-s5').first().waitFor({ state: 'attached' });
+    await page.close();
+  });
+
+  it('charts the keys that queries examine, and the syncs of writes', async () => {
+    const page = await open('metrics');
+    for (const chart of [/^Keys examined per second: keys [1-9]/, /^Sync latency, highest on n\d: mean [\d.]*[1-9]/])
+      await until(async () => {
+        await (await demo.ask('/v1/query/cities', { method: 'POST', body: '{"where":{"name":"faro"}}' })).arrayBuffer();
+        await put('faro', '{"name":"faro"}');
+        return page.getByRole('img', { name: chart }).isVisible();
+      }, chart);
     await page.close();
   });
 

@@ -30,7 +30,7 @@ const noteRing = () =>
 // The bars are 1 s and 100 MB for 1,024 arcs. Time is only printed, for the machine may be busy: what is asserted is that
 // nobody waits for ever.
 for (const size of ['100x1024', '100x4096'])
-  for (const view of ['overview', 'ring', 'ring?as=matrix&by=load', 'nodes'])
+  for (const view of ['overview', 'ring?as=ring', 'ring?as=matrix&by=load', 'nodes'])
     it(`a cluster of ${size} is drawn (${view})`, async () => {
       const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
       const problems = [];
@@ -50,10 +50,11 @@ for (const size of ['100x1024', '100x4096'])
       await page.close();
     });
 
-it('45 nodes are colored by zone, list a down node first, and can lose a zone', async () => {
+it('45 nodes have a row each, are colored by zone, list a down node first, and can lose a zone', async () => {
   const page = await browser.newPage();
   await page.goto(`http://127.0.0.1:${server.address().port}/ui/?demo=45x1024&down=n40#/ring`);
   await page.getByRole('heading', { name: /^All 1,024 arcs are available.*n40 is down/ }).waitFor();
+  assert.match(await page.locator('.row-names').innerText(), /^n1\s[^]*n40 down[^]*n45/);
   assert.deepEqual(await page.locator('.legend li').allInnerTexts(), ['zone a', 'zone b', 'zone c', 'down']);
   assert.equal(await page.getByRole('group', { name: 'Nodes to treat as down' }).locator('label').first().innerText(), 'n40 (down)');
   await page.getByRole('checkbox', { name: 'zone a' }).check();

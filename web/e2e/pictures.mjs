@@ -73,7 +73,6 @@ async function oneRegion() {
 
   demo.kill('n3');
   await sleep(4000);
-  await shoot('failure', 'overview');
   await shoot('nodes', 'nodes?node=n3');
   busy = false;
   await Promise.all(clients);
@@ -93,7 +92,7 @@ async function twoRegions() {
 
 try {
   mkdirSync(folder, { recursive: true });
-  if (['overview', 'ring', 'data', 'plan', 'failure', 'nodes'].some(wanted)) await oneRegion();
+  if (['overview', 'ring', 'data', 'plan', 'nodes'].some(wanted)) await oneRegion();
   if (wanted('regions')) await twoRegions();
 } finally {
   busy = false;

@@ -89,8 +89,8 @@ it('every view shows a cut link for what it is, until it is restored', async () 
   demo.control('cut');
   await linkShows('eu → us', /down\s+[\d.]+ s/);
   await page.locator('.regions figure', { hasText: 'eu' }).getByText('Unreachable').waitFor({ timeout: 60_000 });
-  await shows(page.getByRole('group', { name: 'In eu, as seen from us' }), /fully replicated\s+0\s[^]*unavailable\s+256/);
-  await shows(page.getByRole('group', { name: "In us, this node's region" }), /fully replicated\s+256/);
+  await shows(page.getByRole('group', { name: 'In eu, as seen from us' }), /all replicas up\s+0\s[^]*unavailable\s+256/);
+  await shows(page.getByRole('group', { name: "In us, this node's region" }), /all replicas up\s+256/);
   assert.deepEqual(await seriousBarriers(page), []);
 
   await open(2, 'ring');

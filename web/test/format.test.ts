@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { bytes, duration, listed, micros, plural, rate, unknown, version } from '../src/model/format';
-import { healthOf } from '../src/model/health';
 import { nice } from '../src/parts/Chart';
 
 describe('numbers', () => {
@@ -29,13 +28,4 @@ it('words follow their number', () => {
 
 it('the scale of a chart ends at a round number above its values', () => {
   expect([0, 3, 10, 11, 0.04, 730].map(nice)).toEqual([1, 5, 10, 20, 0.05, 1000]);
-});
-
-it('the worst is what the first sentence says', () => {
-  expect(healthOf({ full: 256, quorum: 0, unavailable: 0 }, []).status).toBe('healthy');
-  expect(healthOf({ full: 86, quorum: 170, unavailable: 0 }, ['n2'])).toEqual({
-    status: 'degraded',
-    sentence: 'n2 is down. 170 of 256 arcs are under-replicated; reads and writes continue.',
-  });
-  expect(healthOf({ full: 0, quorum: 1, unavailable: 2 }, ['n1', 'n2']).status).toBe('critical');
 });

@@ -2,7 +2,7 @@ import { render } from 'preact';
 import { afterEach, expect, it, vi } from 'vitest';
 import { answerWith } from '../src/api/client';
 import { inventedRing } from '../src/demo/cluster';
-import { overviewOf } from '../src/model/health';
+import { overviewOf } from '../src/demo/overview';
 import { nothing } from '../src/model/live';
 import { place } from '../src/router';
 import { live } from '../src/state';
@@ -42,7 +42,7 @@ it('a replica without a value is not said to have deleted it', () => {
 it.each([0, 40])('the overview shows %i failures per second, disk use, and the down node first', (failures) => {
   const ring = inventedRing(3, 256);
   ring.nodes[2].reachable = false;
-  const overview = overviewOf(ring, null);
+  const overview = overviewOf(ring);
   overview.nodes[0].disk = { used: 1024, free: 3072, total: 4096 };
   live.value = { ...nothing, overview, moments: [{ at: 1000, nodes: { n1: { get: 0, put: 0, delete: 0, failures } } }] };
   render(<Overview />, root);

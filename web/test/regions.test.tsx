@@ -50,8 +50,8 @@ describe('regions', () => {
     const root = document.createElement('div');
     render(<Arcs document={overview as unknown as Overview} />, root);
     expect([...root.querySelectorAll('.counts')].map((counts) => counts.textContent)).toEqual([
-      "In us, this node's regionavailable8fully replicated8at quorum0unavailable0",
-      'In eu, as seen from usavailable0fully replicated0at quorum0unavailable8',
+      "In us, this node's regionavailable8all replicas up8at quorum0unavailable0",
+      'In eu, as seen from usavailable0all replicas up0at quorum0unavailable8',
     ]);
   });
 

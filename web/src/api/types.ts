@@ -301,6 +301,22 @@ export interface FollowerReport {
   buckets: FollowedBucket[];
 }
 
+export type ReplicaState = 'current' | 'moving' | 'unknown' | 'behind' | 'rebuilding' | 'down';
+
+export interface Verdict {
+  state: Exclude<ReplicaState, 'current'> | 'unavailable' | 'few_replicas' | 'full';
+  sentence: string;
+}
+
+/** The verdict on the ring's arcs, or on the shards of one bucket. */
+export interface Partitions extends Verdict {
+  total: number;
+  current: number;
+  unavailable: number[];
+  /** Only those that are not current. */
+  replicas: { node: string; state: ReplicaState; partitions: number[] }[];
+}
+
 export interface Overview {
   cluster: string;
   self: string;
@@ -309,8 +325,11 @@ export interface Overview {
   health: { status: 'healthy' | 'degraded' | 'critical'; sentence: string };
   arcs: ArcCounts;
   nodes: OverviewNode[];
-  hints?: { count: number; bytes: number; oldest_seconds: number; targets: Record<string, { count: number; bytes: number }> };
-  transfers?: { arcs: number; bytes: number | null; remaining_bytes?: number | null; remaining_seconds?: number | null; stalled?: boolean };
+  /** Absent if a load balancer chose a node older than 0.7.0. */
+  replication?: Verdict & { arcs: Partitions; shards: Record<string, Partitions> };
+  read_repairs?: number;
+  hints?: { count: number; bytes: number; oldest_seconds: number; paused?: boolean; targets: Record<string, { count: number; bytes: number; remaining_seconds?: number }> };
+  transfers?: { change?: string; total_arcs?: number; arcs: number; bytes: number | null; remaining_bytes?: number | null; remaining_seconds?: number | null; stalled?: boolean };
   regions?: Region[];
   region_links?: RegionLink[];
   advice?: Advice[];
@@ -348,7 +367,6 @@ export interface KeyName {
   key_base64?: string;
 }
 
-export type Slow = NodeDocuments<{ requests: (KeyName & { at: string; op: string; time_us: number; outcome: string })[] }>;
 export type HotKeys = NodeDocuments<{ keys: (KeyName & { name: string; requests: number; error: number })[] }>;
 
 export type UsedBuckets = NodeDocuments<object> & { buckets?: { name: string }[]; more?: boolean; partial?: boolean };

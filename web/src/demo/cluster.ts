@@ -2,8 +2,8 @@
 
 import type { Transport } from '../api/client';
 import type { ArcFigures, Cluster, Overview, RingDocument } from '../api/types';
-import { overviewOf } from '../model/health';
 import { lists, ringOf } from '../model/ring';
+import { overviewOf } from './overview';
 
 /** The same numbers every time (mulberry32). */
 export function numbers(seed: number): () => number {
@@ -52,8 +52,8 @@ function inventedMembers(ring: RingDocument): Cluster {
   };
 }
 
-function inventedOverview(ring: RingDocument, members: Cluster, random: () => number): Overview {
-  const overview = overviewOf({ ...ring, as_of: new Date().toISOString() }, members);
+function inventedOverview(ring: RingDocument, random: () => number): Overview {
+  const overview = overviewOf({ ...ring, as_of: new Date().toISOString() });
   const wave = 1 + 0.2 * Math.sin(Date.now() / 9000);
   overview.nodes = overview.nodes.map((node) => {
     if (!node.reachable) return node;
@@ -103,7 +103,7 @@ export function invent(size: string, down: string[] = []): Transport {
         members: down.includes(name) ? undefined : ring.nodes.filter((other) => other.name !== name).map((other) => ({ node: other.name, state: other.reachable ? 'alive' : 'dead', degraded: false, since: ring.as_of, round_trip_us: (other.zone === zone ? 150 : 600) + 200 * random() })),
       })),
     }),
-    '/v1/overview': () => inventedOverview(ring, members, random),
+    '/v1/overview': () => inventedOverview(ring, random),
   };
   return async (path) => {
     const body = answers[path.split('?')[0]]?.();

@@ -23,8 +23,8 @@ export const classesOf = ({ legend, entry }: Paint): Classes => (arc, node) => l
 export const colours = 12;
 const steps = 5;
 
-/** Nodes have colors of their own as long as none would repeat. */
-export const defaultMode = (nodes: number): 'node' | 'zone' => (nodes > colours ? 'zone' : 'node');
+/** Zones take the colors once those of nodes would repeat, if there are several. `zones` has an entry for each node. */
+export const defaultMode = (zones: string[]): 'node' | 'zone' => (zones.length > colours && new Set(zones).size > 1 ? 'zone' : 'node');
 
 /** Nodes that are alike are one entry, in the order in which they first appear. */
 function grouped(keys: string[], paint: (key: string, at: number) => string, label: (key: string) => string): Paint {

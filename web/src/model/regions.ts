@@ -41,7 +41,8 @@ export function writerOf(etag: string, nodes: RingNode[]): string {
 export function nodeColours(nodes: RingNode[]): Map<string, string> {
   return new Map([...new Set(nodes.map(({ region }) => region))].flatMap((region) => {
     const members = nodes.filter((node) => node.region === region);
-    const classes = classesOf(paintNodes(defaultMode(members.length), { nodes: members.map(({ name }) => name), zones: members.map(({ zone }) => zone) }));
+    const zones = members.map(({ zone }) => zone);
+    const classes = classesOf(paintNodes(defaultMode(zones), { nodes: members.map(({ name }) => name), zones }));
     return members.map(({ name }, node) => [name, classes(0, node)] as const);
   }));
 }

@@ -16,7 +16,7 @@ export function useAsked<T>(path: string | null, every = 0, fetch: (path: string
   const [state, setState] = useState<{ path: string | null; data: T | null; problem: Problem | null }>({ path, data: null, problem: null });
   const [round, setRound] = useState(0);
   useEffect(() => {
-    if (path === null) return;
+    if (path === null) return setState({ path, data: null, problem: null });
     let timer = 0;
     let over = false;
     const ask = async () => {

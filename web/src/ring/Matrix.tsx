@@ -9,6 +9,8 @@ import { useSteps } from './steps';
 interface Props {
   pieces: Pieces;
   names: string[];
+  /** Shown after the name of each node. */
+  notes: string[];
   states: ArcState[];
   arc: number | null;
   /** Who keeps the arc that is looked at. */
@@ -18,7 +20,7 @@ interface Props {
   describe: (arc: number) => string;
 }
 
-export function Matrix({ pieces, names, states, arc, list, onHover, onPick, describe }: Props) {
+export function Matrix({ pieces, names, notes, states, arc, list, onHover, onPick, describe }: Props) {
   const svg = useRef<SVGSVGElement>(null);
   const arcs = states.length;
   const arcAt = (event: MouseEvent) => {
@@ -28,10 +30,10 @@ export function Matrix({ pieces, names, states, arc, list, onHover, onPick, desc
   };
   const key = useSteps(arc, arcs, onPick);
   const trouble = runs(states).filter(([, , state]) => state !== 'full');
-  const row = Math.max(7, Math.min(34, 560 / names.length));
+  const row = Math.max(7, Math.min(34, 500 / names.length));
   return (
     <div class="rows" style={{ '--row': `${row}px` }}>
-      <ol class="row-names" aria-hidden="true">{names.map((name, node) => <li key={name} class={list.includes(node) ? 'on' : ''}>{name}</li>)}</ol>
+      <ol class="row-names" aria-hidden="true">{names.map((name, node) => <li key={name} class={list.includes(node) ? 'on' : ''}>{name} <span>{notes[node]}</span></li>)}</ol>
       <svg
         ref={svg}
         viewBox={`0 -0.5 ${arcs} ${names.length + 0.5}`}

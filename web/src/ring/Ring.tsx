@@ -22,6 +22,8 @@ export interface RingProps {
   hand?: number | null;
   /** Arcs to point out, such as those that move. */
   marked?: boolean[];
+  /** The number of pending hints, by arc. */
+  hints?: number[];
   onHover?: (arc: number | null) => void;
   onPick?: (arc: number) => void;
   /** What the arc is, for people who do not see it. */
@@ -76,6 +78,21 @@ function Trouble({ states }: { states: ArcState[] }) {
   );
 }
 
+/** A bar inside each arc. The scale is logarithmic and fixed, so that bars grow and shrink with their hints. */
+function HintBars({ hints, inner }: { hints: number[]; inner: number }) {
+  const length = (count: number) => Math.min(14, 2.2 * Math.log2(1 + count));
+  const bars = hints.map((count, arc) => (count ? sector(arc / hints.length, (arc + 0.8) / hints.length, inner - length(count), inner) : ''));
+  return <path class="p-hints" d={bars.join('')} />;
+}
+
+function Hatching({ state }: { state: 'behind' | 'rebuilding' }) {
+  return (
+    <pattern id={`hatch-${state}`} class={`p-${state}`} width="2.4" height="2.4" patternUnits="userSpaceOnUse" patternTransform="rotate(45)">
+      <rect width="2.4" height="1.4" />
+    </pattern>
+  );
+}
+
 /** The arc that is looked at, wide enough to see its colours. */
 function Lens({ arc, arcs, n, paints, zoom }: { arc: number; arcs: number; n: number; paints: string[]; zoom: number }) {
   const half = Math.max(0.5 / arcs, 0.006 / zoom);
@@ -100,7 +117,7 @@ export function spread(turns: number[], least = 0.03): number[] {
 /** From the arc clockwise to each node that the walk met first, named where there is room. */
 function Walk({ arc, arcs, met }: { arc: number; arcs: number; met: { name: string; steps: number }[] }) {
   const middle = (arc + 0.5) / arcs;
-  const last = met[met.length - 1]?.steps ?? 0;
+  const last = Math.max(0, ...met.map(({ steps }) => steps));
   const labels = spread(met.map(({ steps }) => middle + steps / arcs));
   return (
     <g class="walk" aria-hidden="true">
@@ -156,11 +173,14 @@ export function Ring(props: RingProps) {
   const hand = props.hand == null ? null : [at(props.hand, inner - 20), at(props.hand, inner - 3)];
   return (
     <svg ref={svg} class="ring" viewBox={box} role="img" aria-label={props.label} style={{ '--zoom': String(zoom) }} {...interactive}>
+      <Hatching state="behind" />
+      <Hatching state="rebuilding" />
       <Dial hidden={arc !== null && props.met ? (arc + 0.5) / arcs : NaN} />
       <g class="bands">
         {[...props.pieces].map(([paint, path]) => <path key={paint} class={paint} d={path} />)}
       </g>
       <path class="gaps" d={gaps(arcs, n)} />
+      {props.hints?.some(Boolean) && <HintBars hints={props.hints} inner={inner - 1.6} />}
       {props.marked && <path class="marked" d={runs(props.marked).filter(([, , on]) => on).map(([a, b]) => sector(a / arcs, b / arcs, inner - 3.4, inner - 1.2)).join('')} />}
       <Trouble states={props.states} />
       {arc !== null && <Lens arc={arc} arcs={arcs} n={n} paints={props.paints ?? []} zoom={zoom} />}

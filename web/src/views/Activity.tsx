@@ -1,22 +1,16 @@
 // What happened, what was slow, and which keys are asked for most?
 
 import { useState } from 'preact/hooks';
-import type { Fact, HotKeys, KeyName, Slow } from '../api/types';
-import { keyText } from '../model/bytes';
-import { clock, count, micros, stateName } from '../model/format';
+import type { Fact, HotKeys } from '../api/types';
+import { clock, count, stateName } from '../model/format';
 import { useAsked } from '../parts/asked';
 import { Panel, Refusal, Select, Sign, Switch, Table, type Mood } from '../parts/basic';
-import { adjust, href, place } from '../router';
-import { mayKey } from '../session';
+import { adjust, place } from '../router';
 import { cluster, live } from '../state';
+import { linkTo, nameOf } from './keys/KeyLink';
 import { Log } from './Log';
+import { SlowRequests } from './SlowRequests';
 import { Usage } from './Usage';
-
-// A node leaves out the keys that the user may not list.
-const isHidden = ({ key, key_base64 }: KeyName) => key === undefined && key_base64 === undefined;
-// Scans, leases and locks have an empty key.
-const nameOf = (name: KeyName) => (name.key === '' ? name.bucket : `${name.bucket}/${isHidden(name) ? '(hidden)' : keyText(name)}`);
-const linkTo = (name: KeyName) => (isHidden(name) || !mayKey('read', name) ? nameOf(name) : <a href={href('data', { bucket: name.bucket, key: name.key, key_base64: name.key_base64 })}>{nameOf(name)}</a>);
 
 function Events() {
   const [kind, setKind] = useState('');
@@ -39,31 +33,6 @@ function Events() {
           { name: 'Event', cell: (fact) => <Sign mood={moods[fact.kind] ?? 'info'}>{fact.text}</Sign> },
         ]}
       />
-    </Panel>
-  );
-}
-
-function SlowRequests() {
-  const { data, problem } = useAsked<Slow>('/v1/slow', 3000);
-  const rows = (data?.nodes ?? []).flatMap(({ node, requests = [] }) => requests.map((request) => ({ node, ...request })));
-  return (
-    <Panel title="Slow requests" wide>
-      {!data ? <Refusal problem={problem} what="slow requests" /> : (
-        <Table
-          label="Slow requests"
-          rows={rows.sort((a, b) => b.at.localeCompare(a.at)).slice(0, 25)}
-          id={(row) => row.node + row.at + nameOf(row)}
-          empty="No slow requests."
-          columns={[
-            { name: 'Time', by: (row) => row.at, cell: (row) => clock(row.at) },
-            { name: 'Node', by: (row) => row.node, cell: (row) => row.node },
-            { name: 'Request', by: (row) => row.op, cell: (row) => row.op },
-            { name: 'Key', cell: linkTo },
-            { name: 'Outcome', by: (row) => row.outcome, cell: (row) => row.outcome },
-            { name: 'Latency', number: true, by: (row) => row.time_us, cell: (row) => micros(row.time_us) },
-          ]}
-        />
-      )}
     </Panel>
   );
 }

@@ -1,31 +1,29 @@
 // One arc: who keeps it, why these, and what it can do now.
 
-import type { OverviewNode, Phase } from '../api/types';
+import type { Phase } from '../api/types';
 import { listed, plural } from '../model/format';
 import type { Figure } from '../model/figures';
 import type { Classes } from '../model/paint';
 import { choose, tokens, walk, type ArcState, type Ring } from '../model/ring';
 import { Panel, Sign, type Mood } from '../parts/basic';
+import { ReplicaSign } from './ring/Availability';
+import type { Arcs } from './ring/useArcs';
 
 interface Props {
-  model: Ring;
+  arcs: Arcs;
   arc: number;
-  list: number[];
   paint: Classes;
   /** What the ring is coloured by, if that is a number. */
   figure: Figure | null;
   write: ((value: number | undefined) => string) | null;
-  state: ArcState;
-  nodes: OverviewNode[];
-  down: Set<string>;
   phase?: Phase;
   next?: string;
 }
 
 export const stateWords: Record<ArcState, { mood: Mood; word: string; meaning: string }> = {
   full: { mood: 'good', word: 'healthy', meaning: 'All replicas are up.' },
-  quorum: { mood: 'warning', word: 'quorum', meaning: 'A majority of replicas is up; reads and writes succeed.' },
-  unavailable: { mood: 'bad', word: 'no quorum', meaning: 'No majority is up. Quorum requests fail; sloppy writes go to fallback nodes.' },
+  quorum: { mood: 'warning', word: 'quorum', meaning: 'A replica is down or lacks writes. Reads and writes succeed.' },
+  unavailable: { mood: 'bad', word: 'no quorum', meaning: 'Too few replicas can serve. Quorum requests fail; sloppy writes go to fallback nodes.' },
 };
 
 const phaseWords: Record<Phase, string> = {
@@ -47,7 +45,8 @@ export function reason(model: Ring, arc: number, n: number): string {
   return `${first}${rest}${passed}.`;
 }
 
-export function ArcDetail({ model, arc, list, paint, figure, write, state, nodes, down, phase, next }: Props) {
+export function ArcDetail({ arcs, arc, paint, figure, write, phase, next }: Props) {
+  const [model, list, state] = [arcs.placing(arc), arcs.all[arc], arcs.states[arc]];
   const [first, last] = tokens(arc, model.arcs);
   const { mood, meaning } = stateWords[state];
   return (
@@ -55,13 +54,12 @@ export function ArcDetail({ model, arc, list, paint, figure, write, state, nodes
       <ol class="replicas">
         {list.map((node, replica) => {
           const name = model.nodes[node];
-          const known = nodes.find((other) => other.name === name);
-          const word = down.has(name) ? 'down' : (known?.state ?? 'alive');
+          const hints = !figure && arcs.hintsFor(arc, node);
           return (
             <li key={name}>
               <i class={`swatch ${paint(arc, node)}`} /><b>{name}</b>
-              <span>{replica ? `replica ${replica + 1}` : 'owner'}{model.zones[node] && `, zone ${model.zones[node]}`}{figure && `, ${write!(figure(arc, node))}`}</span>
-              <Sign mood={word === 'down' ? 'bad' : word === 'suspect' ? 'warning' : 'good'}>{word}</Sign>
+              <span>{replica ? `replica ${replica + 1}` : 'owner'}{model.zones[node] && `, zone ${model.zones[node]}`}{figure && `, ${write!(figure(arc, node))}`}{!!hints && `, ${plural(hints, 'hint')} pending`}</span>
+              <ReplicaSign state={arcs.stateOf(arc, node)} />
             </li>
           );
         })}

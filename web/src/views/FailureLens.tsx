@@ -21,7 +21,7 @@ function verdict(counts: Tally, unit: Partition): { mood: 'good' | 'warning' | '
   const total = counts.full + counts.quorum + counts.unavailable;
   if (counts.unavailable) return { mood: 'bad', text: `${plural(counts.unavailable, unit)} of ${count(total)} would have no quorum.` };
   if (counts.quorum) return { mood: 'warning', text: `All keys would stay available; ${plural(counts.quorum, unit)} would be under-replicated.` };
-  return { mood: 'good', text: `All ${unit}s would be fully replicated.` };
+  return { mood: 'good', text: `No ${unit} would lose a replica.` };
 }
 
 export function FailureLens({ names, zones, unit, really, pretended, onChange, counts, region }: Props) {

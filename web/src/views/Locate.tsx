@@ -1,9 +1,11 @@
 // Where does this key live, and which copy is stale?
 
-import type { KeyDebug, KeyReplica, Located } from '../api/types';
-import { keyPath } from '../api/client';
+import { useState } from 'preact/hooks';
+import type { KeyDebug, KeyName, KeyReplica, Located } from '../api/types';
+import { curlWords, keyPath, problemOf, send, type Problem } from '../api/client';
+import { typedPath } from '../api/typed';
 import { keyText } from '../model/bytes';
-import { bytes, clock, unknown, version } from '../model/format';
+import { bytes, clock, listed, unknown, version } from '../model/format';
 import { operands } from '../model/shell';
 import { useAsked, type Asked } from '../parts/asked';
 import { Command, Panel, Refusal, Sign, Table } from '../parts/basic';
@@ -16,9 +18,15 @@ export function splitName(name = ''): [string, string] | null {
   return slash > 0 && slash < name.length - 1 ? [name.slice(0, slash), name.slice(slash + 1)] : null;
 }
 
-export function useLocated(name: string | undefined): Asked<Located> {
+/** Where a key is placed, and what its replicas hold if the user may read it. */
+export type KeyLocation = Asked<Located> & { copies: Asked<KeyDebug> };
+
+export function useLocated(name: string | undefined): KeyLocation {
   const parts = splitName(name);
-  return useAsked<Located>(parts && keyPath('/v1/ring/locate', { bucket: parts[0], key: parts[1] }));
+  const key = parts && { bucket: parts[0], key: parts[1] };
+  const located = useAsked<Located>(key && keyPath('/v1/ring/locate', key), 5000);
+  const copies = useAsked<KeyDebug>(key && mayKey('read', key) && located.data ? keyPath('/v1/debug/key', key) : null, 1000);
+  return { ...located, copies };
 }
 
 /** `shown`: the etags that a read answers; what else a replica has has ended or lost. */
@@ -52,11 +60,43 @@ function Replicas({ replicas, shown }: { replicas: KeyReplica[]; shown: string[]
   );
 }
 
-export function LocatedKey({ name, located }: { name: string; located: Asked<Located> }) {
+function KeptHints({ replica: { node, hints = [] } }: { replica: KeyReplica }) {
+  const targets = [...new Set(hints.map(({ target }) => target))];
+  return targets.length ? <p><i class="swatch p-hints" /><b>{node}</b> keeps {targets.length > 1 ? 'hints' : 'a hint'} for <b>{listed(targets)}</b>.</p> : null;
+}
+
+/** Offers the read that repairs a stale copy. The next report, not the read, says whether it has. */
+function ReadRepair({ name, report }: { name: KeyName; report: KeyDebug }) {
+  const [wereStale, setWereStale] = useState<string[]>([]);
+  const [problem, setProblem] = useState<Problem | null>(null);
+  const primaries = report.replicas.filter(({ role, error }) => role === 'primary' && !error);
+  const stale = primaries.filter((replica) => replica.stale).map(({ node }) => node);
+  const path = typedPath(name, { consistency: 'all', ...(report.member !== undefined && { member: report.member }) });
+  const read = async () => {
+    setProblem(null);
+    const response = await send(path);
+    if (response.status > 300 && response.status !== 404) throw await problemOf(response);
+    setWereStale(stale);
+    await response.body?.cancel();
+  };
+  if (!stale.length) {
+    const repaired = wereStale.filter((node) => primaries.some((replica) => replica.node === node));
+    return repaired.length ? <p role="status"><Sign mood="good">The copy on {listed(repaired)} is repaired.</Sign></p> : null;
+  }
+  return (
+    <>
+      <p><button type="button" class="main" onClick={() => read().catch(setProblem)}>Read all replicas</button> to repair the stale copy.</p>
+      {problem && <Refusal problem={problem} what="reads" />}
+      <Command name="curl command" words={curlWords(path)} />
+    </>
+  );
+}
+
+export function LocatedKey({ name, located }: { name: string; located: KeyLocation }) {
   const parts = splitName(name);
   const key = parts && { bucket: parts[0], key: parts[1] };
   const readable = key && mayKey('read', key);
-  const debug = useAsked<KeyDebug>(readable && located.data ? keyPath('/v1/debug/key', key) : null, 2000);
+  const debug = located.copies;
   if (!parts) return <Panel title="Locate"><p>Enter a bucket and a key, such as <kbd>cities/lisbon</kbd>.</p></Panel>;
   const { data, problem } = located;
   const report = debug.problem ? null : debug.data;
@@ -70,6 +110,8 @@ export function LocatedKey({ name, located }: { name: string; located: Asked<Loc
           {report && <Replicas replicas={report.replicas} shown={report.answer?.etags ?? []} />}
           {report?.replicas.map(({ node, error }) => error && <p key={node} class="quiet">{node}: {error}</p>)}
           {report?.answer?.why && <p class="quiet">{report.answer.why}</p>}
+          {report?.replicas.map((replica) => <KeptHints key={replica.node} replica={replica} />)}
+          {report && data.shard === undefined && <ReadRepair key={name} name={key!} report={report} />}
           <Command name="command" words={['ouro', 'ring', 'locate', ...operands(...parts)]} />
         </>
       )}

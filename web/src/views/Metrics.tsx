@@ -13,6 +13,13 @@ import { live, overview } from '../state';
 import { marksOf, Traffic } from './Traffic';
 
 const boards: { title: string; format: (value: number | null | undefined) => string; columns: string[]; combine?: 'max' }[] = [
+  { title: 'Scans and queries per second', format: rate, columns: ['scan'] },
+  { title: 'Scan and query latency', format: micros, columns: ['scan_p99_us'], combine: 'max' },
+  { title: 'Keys examined per second', format: rate, columns: ['scanned_keys'] },
+  { title: 'Queue waits, p99', format: micros, columns: ['queue_p99_us', 'loop_wait_p99_us', 'read_wait_p99_us'], combine: 'max' },
+  { title: 'Sync latency', format: micros, columns: ['sync_us'], combine: 'max' },
+  { title: 'Compaction per second', format: bytes, columns: ['compaction_bytes'] },
+  { title: 'Storage pressure', format: percent, columns: ['storage_pressure'], combine: 'max' },
   { title: 'Failed requests per second', format: rate, columns: ['failures', 'indeterminate', 'refusals'] },
   { title: 'Conflicts and repairs per second', format: rate, columns: ['siblings', 'read_repairs', 'hints_stored'] },
   { title: 'Pending hints', format: count, columns: ['hints'] },
@@ -22,11 +29,23 @@ const boards: { title: string; format: (value: number | null | undefined) => str
   { title: 'Event loop lag', format: micros, columns: ['loop_lag_us'], combine: 'max' },
 ];
 
-const legends: Record<string, string> = { refusals: 'rejections' };
+const legends: Record<string, string> = {
+  refusals: 'rejections', scan: 'pages', scan_p99_us: 'p99', scanned_keys: 'keys',
+  queue_p99_us: 'admission', loop_wait_p99_us: 'event loop', read_wait_p99_us: 'read pool',
+  sync_us: 'mean', compaction_bytes: 'written', storage_pressure: 'pressure',
+};
 const legendOf = (column: string) => legends[column] ?? column.replace(/_us$/, '').replace(/_/g, ' ');
 
 const alarms: Record<string, string> = { failures: 'l-bad', indeterminate: 'l-1', refusals: 'l-warning' };
 const lineOf = (column: string, i: number, values: Line['values']): Line => ({ label: legendOf(column), paint: (values.some(Boolean) && alarms[column]) || `l-${i + 1}`, values });
+
+/** For a line that follows the worst node: the one whose values over the last few moments are highest. */
+function highest(moments: Moment[], column: string): string {
+  const sums = new Map<string, number>();
+  for (const [name, numbers] of moments.slice(-5).flatMap(({ nodes }) => Object.entries(nodes))) sums.set(name, (sums.get(name) ?? 0) + (numbers[column] ?? 0));
+  const [name, sum] = [...sums].sort((a, b) => b[1] - a[1])[0] ?? [];
+  return sum ? `, highest on ${name}` : '';
+}
 
 const spans = [
   { value: 'live', label: '10 min' },
@@ -63,7 +82,7 @@ export function Boards({ moments, node, nodes }: { moments: Moment[]; node: stri
   return (
     <div class="traffic">
       {boards.filter(({ columns }) => columns.some(has)).map(({ title, format, columns, combine }) => (
-        <Chart key={title} title={title} times={times} format={format} marks={marks} lines={columns.map((column, i) => lineOf(column, i, series(moments, column, node, combine)))} />
+        <Chart key={title} title={title + (combine && !node && columns.length === 1 ? highest(moments, columns[0]) : '')} times={times} format={format} marks={marks} lines={columns.map((column, i) => lineOf(column, i, series(moments, column, node, combine)))} />
       ))}
       {has('disk_free') && <Chart title="Free disk space" times={times} format={bytes} marks={marks} lines={[diskLine(moments, node)]} />}
       {has('region_lag_us') && lags.length > 0 && <Chart title="Lag behind other regions" times={times} format={lagText} marks={marks} lines={lags} />}

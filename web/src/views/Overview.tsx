@@ -1,20 +1,22 @@
 // Is it healthy? One sentence first, then what it rests on.
 
 import { useMemo } from 'preact/hooks';
-import type { Advice, ArcCounts, Overview as Document, OverviewNode, Region } from '../api/types';
-import { downFirst, downText, isDown, stateRank } from '../model/availability';
-import { bytes, count, duration, listed, micros, percent, plural, rate, unknown } from '../model/format';
+import type { Advice, ArcCounts, Overview as Document, OverviewNode, Partitions, Region, RingDocument } from '../api/types';
+import { downFirst, isDown, stateRank } from '../model/availability';
+import { bytes, count, duration, micros, percent, plural, rate, unknown } from '../model/format';
 import { latest } from '../model/live';
 import { classesOf, paintNodes } from '../model/paint';
 import { ringPieces } from '../model/pieces';
 import { inRegion, nodeColours, ownRegion } from '../model/regions';
-import { arcState, lists, ringOf } from '../model/ring';
+import { replicaClass } from '../model/replication';
 import { Bar, Copyable, Panel, Sign, stateMood, Table, type Column, type Mood } from '../parts/basic';
 import { Ring } from '../ring/Ring';
 import { href } from '../router';
 import { live, overview, ring } from '../state';
 import { Follower } from './Follower';
 import { RegionLinks, RegionSummary } from './Regions';
+import { RepairProgress } from './ring/RepairProgress';
+import { useArcs } from './ring/useArcs';
 import { Traffic } from './Traffic';
 
 const moods: Record<string, Mood> = { healthy: 'good', degraded: 'warning', critical: 'bad', info: 'info', warning: 'warning' };
@@ -24,10 +26,16 @@ const strip_from = 20; // nodes
 const wordOf = (node: OverviewNode) => (isDown(node) ? 'down' : node.degraded ? 'slow' : node.state);
 const moodOf = (node: OverviewNode) => (isDown(node) ? 'bad' : node.degraded ? 'warning' : stateMood[node.state]);
 
-function Counts({ arcs, title }: { arcs: ArcCounts; title?: string }) {
+function countsOf({ total, current, unavailable }: Partitions): ArcCounts {
+  return { total, full: current, quorum: Math.max(0, total - current - unavailable.length), unavailable: unavailable.length };
+}
+
+/** `up` counts only the replicas that respond. It is shown where there is no `verdict`, as for a region. */
+function Counts({ up, verdict, title }: { up: ArcCounts; verdict?: Partitions; title?: string }) {
+  const arcs = verdict ? countsOf(verdict) : up;
   const parts = [
-    { name: 'fully replicated', value: arcs.full, paint: 'p-full' },
-    { name: 'at quorum', value: arcs.quorum, paint: 'p-quorum' },
+    { name: verdict ? 'all replicas current' : 'all replicas up', value: arcs.full, paint: 'p-full' },
+    { name: verdict ? 'not all current' : 'at quorum', value: arcs.quorum, paint: 'p-quorum' },
     { name: 'unavailable', value: arcs.unavailable, paint: 'p-none' },
   ];
   return (
@@ -35,7 +43,7 @@ function Counts({ arcs, title }: { arcs: ArcCounts; title?: string }) {
       {title && <b>{title}</b>}
       <Bar parts={parts} label={parts.map(({ name, value }) => `${value} ${name}`).join(', ')} />
       <dl>
-        <div><dt>available</dt><dd>{count(arcs.full + arcs.quorum)}</dd></div>
+        <div><dt>available</dt><dd>{count(arcs.total - arcs.unavailable)}</dd></div>
         {parts.map(({ name, value, paint }) => (
           <div key={name} class={value ? '' : 'zero'}>
             <dt><i class={paint} />{name}</dt>
@@ -55,8 +63,8 @@ export function Arcs({ document }: { document: Document }) {
   regions.sort((a, b) => Number(b.name === own) - Number(a.name === own));
   return (
     <div class="arcs">
-      {!byRegion ? <Counts arcs={document.arcs} /> : regions.map(({ name, arcs }) => (
-        <Counts key={name} arcs={arcs} title={name === own ? `In ${name}, this node's region` : `In ${name}, as seen from ${own ?? document.self}`} />
+      {!byRegion ? <Counts up={document.arcs} verdict={document.replication?.arcs} /> : regions.map(({ name, arcs }) => (
+        <Counts key={name} up={arcs} title={name === own ? `In ${name}, this node's region` : `In ${name}, as seen from ${own ?? document.self}`} />
       ))}
       <p class="quiet">The keys are divided into {count(document.arcs.total)} partitions, called arcs.</p>
     </div>
@@ -64,27 +72,22 @@ export function Arcs({ document }: { document: Document }) {
 }
 
 function SmallRing({ nodes, region }: { nodes: OverviewNode[]; region?: string }) {
-  const document = ring.value;
-  const drawn = useMemo(() => {
-    const model = document && ringOf(inRegion(document, region));
-    if (!model?.distinct) return null;
-    const all = lists(model, model.n);
-    return { model, all };
-  }, [document?.epoch, region]);
-  const down = nodes.filter(isDown).map((node) => node.name).join();
-  const picture = useMemo(() => {
-    if (!drawn) return null;
-    const gone = new Set(down.split(','));
-    const states = drawn.all.map((list) => arcState(list, (node) => !gone.has(drawn.model.nodes[node])));
-    return { pieces: ringPieces(drawn.all, classesOf(paintNodes('state', drawn.model, nodes, gone)), drawn.model.n), states };
-  }, [drawn, down]);
-  if (!drawn || !picture) return <div class="ring" />;
-  const members = drawn.model.nodes;
+  const document = ring.value && inRegion(ring.value, region);
+  return document?.owners.length ? <RingLink document={document} nodes={nodes} region={region} /> : <div class="ring" />;
+}
+
+function RingLink({ document, nodes, region }: { document: RingDocument; nodes: OverviewNode[]; region?: string }) {
+  const { placing, all, stateOf, states, hints, moving } = useArcs(document, document.n, region);
+  const pieces = useMemo(() => {
+    const colors = classesOf(paintNodes('state', placing(0), nodes));
+    return ringPieces(all, (arc, node) => replicaClass(stateOf(arc, node), colors(arc, node)), document.n);
+  }, [stateOf, nodes.map(wordOf).join()]);
+  const members = placing(0).nodes;
   const up = members.filter((name) => !nodes.some((node) => node.name === name && isDown(node))).length;
   return (
     <a class="to-ring" href={href('ring', { region })}>
       <span class="unseen">Open the ring{region && ` of ${region}`}</span>
-      <Ring pieces={picture.pieces} states={picture.states} arcs={drawn.model.arcs} n={drawn.model.n} label="The ring, colored by node state">
+      <Ring pieces={pieces} states={states} hints={hints} marked={moving} arcs={document.arcs} n={document.n} label="The ring, colored by node state">
         <text class="middle" y="-3">{up}</text>
         <text class="middle-small" y="13">of {plural(members.length, 'node')} up</text>
       </Ring>
@@ -155,26 +158,16 @@ export function NodeTable({ nodes, whole, chosen }: { nodes: OverviewNode[]; who
   );
 }
 
-function Owed({ hints, transfers, last_backup: backup }: Pick<Document, 'hints' | 'transfers' | 'last_backup'>) {
-  const targets = Object.entries(hints?.targets ?? {}).filter(([, target]) => target.count > 0);
+function Owed({ document }: { document: Document }) {
+  const backup = document.last_backup;
   return (
-    <ul class="facts">
-      <li>
-        {!hints ? 'Hint counts are unavailable.' : !hints.count ? 'No pending hints.' : (
-          <><b>{plural(hints.count, 'hint')}</b> ({bytes(hints.bytes)}) pending for {listed(targets.map(([name]) => name))}, oldest {duration(hints.oldest_seconds)}.</>
-        )} <a href={href('transfers')}>Hints</a>
-      </li>
-      <li>
-        {!transfers?.arcs ? 'No transfers are running.' : (
-          <><b>{plural(transfers.arcs, 'arc')}</b> in transit{!!transfers.remaining_bytes && `, ${bytes(transfers.remaining_bytes)} to copy`}{transfers.stalled && <>, <b>stalled</b></>}{!!transfers.remaining_seconds && `, about ${duration(transfers.remaining_seconds)} left`}.</>
-        )} <a href={href('transfers')}>Transfers</a>
-      </li>
+    <RepairProgress overview={document}>
       {backup && (
         <li title={backup.id}>
           Last backup <b>{duration(backup.age_seconds)} ago</b>: {plural(backup.keys, 'key')} ({bytes(backup.bytes)}) to {backup.destination}
         </li>
       )}
-    </ul>
+    </RepairProgress>
   );
 }
 
@@ -205,20 +198,13 @@ function Strip({ nodes }: { nodes: OverviewNode[] }) {
   );
 }
 
-/** What is available and which nodes are down. Empty if the node's own sentence must lead: no node is down, the state is
- * critical, or availability differs by region. */
-function outageHeadline({ health, arcs, nodes, regions = [] }: Document): string {
-  if (health.status !== 'degraded' || arcs.unavailable || regions.length > 1) return '';
-  const down = downText(nodes.map(({ name }) => name), nodes.map(({ zone }) => zone), nodes.filter(isDown).map(({ name }) => name));
-  return down && `All ${count(arcs.total)} arcs are available. ${down}`;
-}
-
 export function Overview() {
   const document = overview.value;
   if (!document) return <p class="quiet">Loading…</p>;
-  const { health, advice = [], nodes, regions = [] } = document;
+  const { health, replication, advice = [], nodes, regions = [] } = document;
   const failed = nodes.reduce((sum, { ops }) => sum + (ops?.failed ?? 0), 0);
-  const outage = outageHeadline(document);
+  // In an outage that costs no availability, the verdict leads. Otherwise the worst finding does.
+  const outage = health.status === 'degraded' && replication?.state === 'down' && regions.length < 2 && replication.sentence;
   const worst = nodes.find(isDown);
   return (
     <div class={regions.length > 1 ? 'overview with-regions' : 'overview'}>
@@ -226,11 +212,11 @@ export function Overview() {
         <h1 class={`sentence ${health.status}`} aria-live="polite">
           {outage || health.sentence} {health.status !== 'healthy' && <a href={worst ? href('nodes', { node: worst.name }) : href('ring', { by: 'state' })}>{worst ? `View ${worst.name}` : 'View arcs'}</a>}
         </h1>
-        {outage && <p class="say"><Sign mood="warning">{health.sentence}</Sign></p>}
+        {outage && outage !== health.sentence && <p class="say"><Sign mood="warning">{health.sentence}</Sign></p>}
         {failed > 0 && <p class="say"><Sign mood="bad">{rate(failed)} requests per second are failing.</Sign></p>}
         <Arcs document={document} />
         <Advisor advice={advice} />
-        <Owed hints={document.hints} transfers={document.transfers} last_backup={document.last_backup} />
+        <Owed document={document} />
       </div>
       {regions.length > 1 ? <Regions regions={regions} document={document} /> : <SmallRing nodes={nodes} />}
       <Traffic moments={latest(live.value.moments, 300)} facts={live.value.facts} />

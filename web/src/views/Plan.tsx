@@ -68,7 +68,7 @@ function Pictures({ whole, plan, region }: { whole: RingDocument; plan: Document
       const model = ringOf(document, owners);
       const n = Math.min(document.n, model.distinct);
       const all = lists(model, n);
-      return { n, marked: after ? marked : undefined, states: all.map(() => 'full' as const), pieces: ringPieces(all, classesOf(paintNodes(defaultMode(model.nodes.length), model)), n) };
+      return { n, marked: after ? marked : undefined, states: all.map(() => 'full' as const), pieces: ringPieces(all, classesOf(paintNodes(defaultMode(model.zones), model)), n) };
     });
   }, [document.epoch, plan.hash]);
   return (

@@ -2,15 +2,16 @@
 
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import type { ArcFigures, Bucket, Located, RingDocument } from '../api/types';
-import { isDown } from '../model/availability';
+import type { ArcFigures, Bucket, RingDocument } from '../api/types';
+import { countStates, isDown } from '../model/availability';
 import { count } from '../model/format';
 import { figureOf, figures, isFigure } from '../model/figures';
-import { classesOf, defaultMode, modes, paintNodes, scaled, type PaintMode } from '../model/paint';
+import { classesOf, colours, defaultMode, modes, paintNodes, scaled, type PaintMode } from '../model/paint';
 import { matrixPieces, ringPieces } from '../model/pieces';
 import { inRegion, ownRegion, regionsWithOwners } from '../model/regions';
-import { arcState, choose, lists, ringOf, tally, tokens, turn, walk, type Ring as Model } from '../model/ring';
-import { useAsked, type Asked } from '../parts/asked';
+import { drawnStates, replicaClass } from '../model/replication';
+import { choose, ringOf, tokens, turn, walk, type Ring as Model } from '../model/ring';
+import { useAsked } from '../parts/asked';
 import { Select, Switch } from '../parts/basic';
 import { exportPicture } from '../ring/export';
 import { Matrix } from '../ring/Matrix';
@@ -20,10 +21,12 @@ import { overview, ring } from '../state';
 import { ArcDetail } from './ArcDetail';
 import { ArcTable } from './ArcTable';
 import { FailureLens } from './FailureLens';
-import { useLocated, LocatedKey } from './Locate';
+import { useLocated, LocatedKey, type KeyLocation } from './Locate';
 import { Center, Headline } from './ring/Availability';
 import { Legend } from './ring/Legend';
+import { RepairProgress } from './ring/RepairProgress';
 import { ShardRing } from './ring/ShardRing';
+import { useArcs } from './ring/useArcs';
 
 type Encoding = 'ring' | 'matrix' | 'table';
 const encodings = [
@@ -36,11 +39,19 @@ export function describe(model: Model, all: number[][], arc: number): string {
   return `arc ${arc} from token ${tokens(arc, model.arcs)[0].slice(0, 4)}: ${all[arc].map((node) => model.nodes[node]).join(', ')}`;
 }
 
-function Whole({ document, region, regions, located, tools }: { document: RingDocument; region?: string; regions: string[]; located: Asked<Located>; tools: ComponentChildren }) {
+/** The replicas of an arc, and then those of `fallbacks` that the walk meets. */
+function successors(model: Model, arc: number, n: number, fallbacks: string[]): { name: string; steps: number }[] {
+  const order = walk(model, arc);
+  const met = new Set([...choose(order, model.zones, n), ...order.filter(({ node }) => fallbacks.includes(model.nodes[node]))]);
+  return [...met].map(({ node, steps }) => ({ name: model.nodes[node], steps }));
+}
+
+function Whole({ document, region, regions, located, tools }: { document: RingDocument; region?: string; regions: string[]; located: KeyLocation; tools: ComponentChildren }) {
   const { query } = place.value;
   const nodes = (overview.value?.nodes ?? []).filter((node) => !region || node.region === region);
-  const encoding = (query.as as Encoding) || 'ring';
-  const mode = (query.by as PaintMode) || defaultMode(document.nodes.length);
+  // Once colors repeat, only the matrix tells nodes apart.
+  const encoding = (query.as as Encoding) || (document.nodes.length > colours ? 'matrix' : 'ring');
+  const mode = (query.by as PaintMode) || defaultMode(document.nodes.map(({ zone }) => zone));
   const [hovered, setHovered] = useState<number | null>(null);
   const [pretended, setPretended] = useState<string[]>([]);
   const [zoom, setZoom] = useState(1);
@@ -50,12 +61,11 @@ function Whole({ document, region, regions, located, tools }: { document: RingDo
   // The bucket of a located key may have its own number of replicas.
   const ownReplicas = located.data?.preference_list.filter((name) => model.nodes.includes(name)).length;
   const n = Math.min(Number(query.n) || ownReplicas || document.n, model.distinct);
-  const all = useMemo(() => lists(model, n), [model, n]);
+  const arcs = useArcs(document, n, region, pretended);
+  const { placing, all, stateOf, states, hints, hintsFor, moving } = arcs;
   const failed = nodes.filter(isDown).map((node) => node.name);
   const gone = [...failed, ...pretended].sort().join();
   const down = useMemo(() => new Set(gone ? gone.split(',') : []), [gone]);
-  const up = (node: number) => !down.has(model.nodes[node]);
-  const states = useMemo(() => all.map((list) => arcState(list, up)), [all, down]);
   const kind = isFigure(mode) ? mode : null;
   const told = useAsked<ArcFigures>(kind && '/v1/arcs', 3000).data;
   const figure = useMemo(() => kind && figureOf(kind, model, told), [kind, model, told]);
@@ -64,25 +74,34 @@ function Whole({ document, region, regions, located, tools }: { document: RingDo
   // A node that is down is hollow; but what waits for it is there to be seen.
   const classes = useMemo(() => {
     const of = classesOf(paint);
-    return (arc: number, node: number) => (kind === 'hints' || up(node) ? of(arc, node) : 'p-down');
-  }, [paint, down]);
+    return (arc: number, node: number) => {
+      if (kind === 'hints') return of(arc, node);
+      return encoding === 'matrix' && hintsFor(arc, node) ? 'p-hints' : replicaClass(stateOf(arc, node), of(arc, node));
+    };
+  }, [paint, stateOf, hintsFor, encoding]);
   const pieces = useMemo(() => {
     const shown = only < 0 ? classes : (arc: number, node: number) => (paint.entry(arc, node) === only ? classes(arc, node) : 'p-dim');
     return encoding === 'matrix' ? matrixPieces(all, shown, n, model.nodes.length) : ringPieces(all, shown, n);
   }, [encoding, all, classes, only, n]);
-  const moving = useMemo(() => document.phases?.map((phase) => phase === 'write_both' || phase === 'read_new'), [document.phases]);
+  const troubles = useMemo(() => {
+    const byNode = model.nodes.map(() => new Set<string>());
+    all.forEach((list, arc) => list.forEach((node) => byNode[node].add(stateOf(arc, node))));
+    return byNode.map((found) => drawnStates.filter((state) => found.has(state)));
+  }, [stateOf]);
+  const marks = [...new Set(troubles.flat()), ...(hints.some(Boolean) ? ['hints'] : []), ...(encoding === 'ring' && moving?.includes(true) ? ['moving'] : [])];
 
   const chosen = query.arc === undefined ? (located.data?.arc ?? null) : Math.min(Number(query.arc), model.arcs - 1);
   const arc = hovered ?? chosen;
-  const met = arc === null ? undefined : choose(walk(model, arc), model.zones, n).map(({ node, steps }) => ({ name: model.nodes[node], steps }));
+  const holders = arc === located.data?.arc ? located.copies.data?.replicas.filter(({ role }) => role === 'fallback') : undefined;
+  const met = arc === null ? undefined : successors(placing(arc), arc, n, holders?.map(({ node }) => node) ?? []);
   const pick = (next: number) => adjust({ arc: next, key: undefined });
   const say = (which: number) => describe(model, all, which);
   const token = located.data?.token;
-  const counts = tally(all, up);
+  const counts = countStates(states);
 
   return (
     <div class="ring-view">
-      <Headline model={model} down={failed} counts={tally(all, (node) => !failed.includes(model.nodes[node]))} unit="arc" />
+      <Headline verdict={overview.value?.replication?.arcs}><RepairProgress overview={overview.value} /></Headline>
       <div class="tools">
         {tools}
         {region && <Switch label="Region" value={region} choices={regions.map((value) => ({ value, label: value }))} onChange={(next) => adjust({ region: next })} />}
@@ -108,30 +127,32 @@ function Whole({ document, region, regions, located, tools }: { document: RingDo
         setZoom(Math.min(24, Math.max(1, zoom * Math.exp(-event.deltaY / 400))));
       }}>
         {encoding === 'ring' && (
-          <Ring pieces={pieces} arcs={model.arcs} n={n} states={states} label="Ring of arcs" arc={arc} met={met} paints={arc === null ? [] : all[arc].map((node) => classes(arc, node))} hand={token ? turn(token) : null} marked={moving} onHover={setHovered} onPick={pick} describe={say} zoom={zoom} chosen={chosen}>
+          <Ring pieces={pieces} arcs={model.arcs} n={n} states={states} label="Ring of arcs" arc={arc} met={met} paints={arc === null ? [] : all[arc].map((node) => classes(arc, node))} hand={token ? turn(token) : null} marked={moving} hints={hints} onHover={setHovered} onPick={pick} describe={say} zoom={zoom} chosen={chosen}>
             {zoom < 1.5 && <Center counts={counts} unit="arc" selected={arc} simulated={pretended.length > 0} region={region} />}
           </Ring>
         )}
-        {encoding === 'matrix' && <Matrix pieces={pieces} names={model.nodes} states={states} arc={arc} list={arc === null ? [] : all[arc]} onHover={setHovered} onPick={pick} describe={say} />}
+        {encoding === 'matrix' && <Matrix pieces={pieces} names={model.nodes} notes={troubles.map((found) => found.join(', '))} states={states} arc={arc} list={arc === null ? [] : all[arc]} onHover={setHovered} onPick={pick} describe={say} />}
         {encoding === 'table' && <ArcTable model={model} all={all} states={states} chosen={chosen} down={down} paint={classes} figure={figure} write={kind && figures[kind]} onPick={pick} />}
-        {(encoding !== 'table' || kind) && <Legend paint={paint} only={only} onOnly={setOnly} down={[...down]} />}
+        {(encoding !== 'table' || kind) && <Legend paint={encoding === 'matrix' && mode === 'node' ? { ...paint, legend: [] } : paint} marks={marks} only={only} onOnly={setOnly} down={[...down]} />}
       </div>
       <div class="side">
         {query.key && <LocatedKey name={query.key} located={located} />}
-        {arc !== null && <ArcDetail model={model} arc={arc} list={all[arc]} paint={classes} figure={figure} write={kind && figures[kind]} state={states[arc]} nodes={nodes} down={down} phase={document.phases?.[arc]} next={document.target?.[arc]} />}
-        {arc === null && <Reading n={n} arcs={model.arcs} />}
+        {arc !== null && <ArcDetail arcs={arcs} arc={arc} paint={classes} figure={figure} write={kind && figures[kind]} phase={document.phases?.[arc]} next={document.target?.[arc]} />}
+        {arc === null && <Reading matrix={encoding === 'matrix'} n={n} arcs={model.arcs} />}
         <FailureLens names={model.nodes} zones={model.zones} unit="arc" really={failed} pretended={pretended} onChange={setPretended} counts={counts} region={region} />
       </div>
     </div>
   );
 }
 
-function Reading({ n, arcs }: { n: number; arcs: number }) {
+function Reading({ matrix, n, arcs }: { matrix: boolean; n: number; arcs: number }) {
   return (
     <section class="panel reading">
       <header><h2>Reading the ring</h2></header>
-      <p>Each key hashes to a token, whose first digit (0 to F) is marked on the dial. The ring has {count(arcs)} partitions, called arcs.</p>
-      <p>{n > 1 ? `Each arc has ${n} replicas: its owner (outer band) and the next nodes clockwise (inner bands).` : 'Each arc has one replica.'}</p>
+      <p>Each key hashes to a token, whose first digit (0 to F) is marked {matrix ? 'below the rows' : 'on the dial'}. The ring has {count(arcs)} partitions, called arcs.</p>
+      {matrix ? <p>Each row marks the arcs that one node stores. Each column is an arc, with a mark for every replica.</p>
+        : <p>{n > 1 ? `Each arc has ${n} replicas: its owner (outer band) and the next nodes clockwise (inner bands).` : 'Each arc has one replica.'}</p>}
+      <p>Writes that a replica misses are kept for it as hints, which show in gold until it has them.</p>
       <p>Point at an arc, or press <kbd>/</kbd> to locate a key.</p>
     </section>
   );

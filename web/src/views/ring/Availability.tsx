@@ -1,18 +1,25 @@
 // The headline above a ring, and the figure in its center.
 
-import type { JSX } from 'preact';
-import { availabilityText, downText, type Partition } from '../../model/availability';
+import type { ComponentChildren, JSX } from 'preact';
+import type { ReplicaState, Verdict } from '../../api/types';
+import type { Partition } from '../../model/availability';
 import { count, plural } from '../../model/format';
-import type { Ring, Tally } from '../../model/ring';
-import { Sign } from '../../parts/basic';
+import type { Tally } from '../../model/ring';
+import { Sign, type Mood } from '../../parts/basic';
 
-/** The actual state. Simulated failures do not change it. */
-export function Headline({ model, down, counts, unit }: { model: Ring; down: string[]; counts: Tally; unit: Partition }): JSX.Element {
-  const failed = downText(model.nodes, model.zones, down);
+const moods: Record<Verdict['state'] | ReplicaState, Mood> = {
+  full: 'good', current: 'good', few_replicas: 'info', moving: 'info', unknown: 'info', behind: 'warning', rebuilding: 'warning', down: 'warning', unavailable: 'bad',
+};
+
+export const ReplicaSign = ({ state }: { state: ReplicaState }): JSX.Element => <Sign mood={state === 'down' ? 'bad' : moods[state]}>{state}</Sign>;
+
+/** The server's verdict, in its words. Simulated failures do not change it. */
+export function Headline({ verdict, children }: { verdict?: Verdict; children?: ComponentChildren }): JSX.Element {
   return (
-    <h1 class="headline" aria-live="polite">
-      <Sign mood={counts.unavailable ? 'bad' : 'good'}>{availabilityText(counts, unit)}</Sign> {failed && <Sign mood="warning">{failed}</Sign>}
-    </h1>
+    <header class="headline">
+      <h1 aria-live="polite"><Sign mood={moods[verdict?.state ?? 'unknown']}>{verdict?.sentence ?? 'The node has not reported the state of the replicas.'}</Sign></h1>
+      {children}
+    </header>
   );
 }
 

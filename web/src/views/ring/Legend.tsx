@@ -10,9 +10,11 @@ interface Props {
   onOnly: (entry: number) => void;
   /** The nodes that are drawn hollow. */
   down: string[];
+  /** What else the picture shows, each drawn with the class `p-MARK`. */
+  marks: string[];
 }
 
-export function Legend({ paint, only, onOnly, down }: Props): JSX.Element {
+export function Legend({ paint, only, onOnly, down, marks }: Props): JSX.Element {
   const entries = paint.legend.map((entry, at) => ({ ...entry, at, hollow: down.includes(entry.label) }));
   entries.sort((a, b) => Number(b.hollow) - Number(a.hollow));
   const explained = entries.some((entry) => entry.hollow || entry.paint === 'p-down');
@@ -23,7 +25,7 @@ export function Legend({ paint, only, onOnly, down }: Props): JSX.Element {
           <button type="button" aria-pressed={only === at} onClick={() => onOnly(only === at ? -1 : at)}><i class={`swatch ${hollow ? 'p-down' : color}`} />{label}{hollow && ' (down)'}</button>
         </li>
       ))}
-      {down.length > 0 && !explained && !paint.scale && <li><i class="swatch p-down" />down</li>}
+      {!paint.scale && marks.filter((mark) => mark !== 'down' || !explained).map((mark) => <li key={mark}><i class={`swatch p-${mark}`} />{mark}</li>)}
       {entries.length > colours && <li>Colors repeat: press an entry to see it alone.</li>}
     </ul>
   );

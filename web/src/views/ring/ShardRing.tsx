@@ -3,28 +3,28 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { bucketPath } from '../../api/client';
-import type { Located, RingDocument, Shard } from '../../api/types';
-import { countStates, isDown, shardState, shardVoters } from '../../model/availability';
+import type { RingDocument, Shard } from '../../api/types';
+import { countStates, isDown, shardVoters } from '../../model/availability';
 import { bytes } from '../../model/format';
 import { classesOf, defaultMode, paintNodes, type Classes } from '../../model/paint';
 import { ringPieces } from '../../model/pieces';
+import { drawnStates, lacksMajority, partitionState, replicaClass, replicaStates, type ReplicaStates } from '../../model/replication';
 import { ringOf, tokens, turn, type Ring as Model } from '../../model/ring';
 import { inTokenOrder } from '../../model/shards';
-import { useAsked, type Asked } from '../../parts/asked';
+import { useAsked } from '../../parts/asked';
 import { Panel, Refusal, Sign } from '../../parts/basic';
 import { Ring } from '../../ring/Ring';
 import { adjust, href, place } from '../../router';
 import { overview } from '../../state';
 import { FailureLens } from '../FailureLens';
-import { LocatedKey } from '../Locate';
-import { Center, Headline } from './Availability';
+import { LocatedKey, type KeyLocation } from '../Locate';
+import { Center, Headline, ReplicaSign } from './Availability';
 import { Legend } from './Legend';
 
 const refresh_ms = 2000;
 
-function ShardDetail({ shard, position, total, model, paint, down }: { shard: Shard; position: number; total: number; model: Model; paint: Classes; down: string[] }) {
+function ShardDetail({ shard, position, total, model, paint, stateOf }: { shard: Shard; position: number; total: number; model: Model; paint: Classes; stateOf: ReplicaStates }) {
   const [first, last] = tokens(position, total);
-  const state = (name: string) => (down.includes(name) ? <Sign mood="bad">down</Sign> : shard.lagging?.includes(name) ? <Sign mood="warning">behind</Sign> : <Sign mood="good">alive</Sign>);
   return (
     <Panel title={`Shard ${shard.shard}`} aside={<code title="tokens">{first.slice(0, 6)}…{last.slice(0, 6)}</code>}>
       <ol class="replicas">
@@ -32,7 +32,7 @@ function ShardDetail({ shard, position, total, model, paint, down }: { shard: Sh
           <li key={node}>
             <i class={`swatch ${paint(position, node)}`} /><b>{model.nodes[node]}</b>
             <span>{model.nodes[node] === shard.leader ? 'leader' : 'follower'}{model.zones[node] && `, zone ${model.zones[node]}`}</span>
-            {state(model.nodes[node])}
+            <ReplicaSign state={stateOf(shard.shard, model.nodes[node])} />
           </li>
         ))}
       </ol>
@@ -49,7 +49,7 @@ function clusterModel(document: RingDocument): Model {
 }
 
 /** `tools` are shown above the ring. */
-export function ShardRing({ document, bucket, located, tools }: { document: RingDocument; bucket: string; located: Asked<Located>; tools: ComponentChildren }): JSX.Element {
+export function ShardRing({ document, bucket, located, tools }: { document: RingDocument; bucket: string; located: KeyLocation; tools: ComponentChildren }): JSX.Element {
   const { query } = place.value;
   const { data, problem } = useAsked<{ shards: Shard[] }>(bucketPath('/v1/shards', bucket), refresh_ms);
   const [hovered, setHovered] = useState<number | null>(null);
@@ -62,19 +62,25 @@ export function ShardRing({ document, bucket, located, tools }: { document: Ring
   const model = clusterModel(document);
   const failed = (overview.value?.nodes ?? []).filter(isDown).map(({ name }) => name);
   const down = [...failed, ...pretended];
-  const statesWith = (names: string[]) => shards.map((shard) => shardState(shard, model.nodes, names));
-  const states = statesWith(down);
+  const verdict = new Map(Object.entries(overview.value?.replication?.shards ?? {})).get(bucket);
+  const stateOf = replicaStates(verdict, down);
+  const voterState = (at: number, node: number) => (node < 0 ? 'down' : stateOf(shards[at].shard, model.nodes[node]));
   const voters = shards.map((shard) => shardVoters(shard, model.nodes));
+  const replicas = voters.map((list, at) => list.map((node) => voterState(at, node)));
+  const states = shards.map(({ shard, state }, at) => {
+    const unavailable = verdict?.unavailable.includes(shard) ?? state === 'unavailable';
+    return partitionState(replicas[at], unavailable || (pretended.length > 0 && lacksMajority(replicas[at])));
+  });
   const n = Math.max(1, ...voters.map((list) => list.length));
-  const paint = paintNodes(defaultMode(model.nodes.length), model);
-  const classes: Classes = (shard, node) => (node < 0 || down.includes(model.nodes[node]) ? 'p-down' : classesOf(paint)(shard, node));
+  const paint = paintNodes(defaultMode(model.zones), model);
+  const classes: Classes = (shard, node) => replicaClass(voterState(shard, node), node < 0 ? '' : classesOf(paint)(shard, node));
   const pieces = ringPieces(voters, (shard, node) => (only < 0 || paint.entry(shard, node) === only ? classes(shard, node) : 'p-dim'), n);
   const position = hovered ?? shards.findIndex(({ shard }) => shard === Number(query.shard ?? located.data?.shard));
   const selected = shards[position] ? position : null;
   const describe = (at: number) => `shard ${shards[at].shard}: ${voters[at].map((node) => model.nodes[node]).join(', ')}`;
   return (
     <div class="ring-view">
-      <Headline model={model} down={failed} counts={countStates(statesWith(failed))} unit="shard" />
+      <Headline verdict={verdict} />
       {toolbar}
       <div class="stage">
         <Ring
@@ -85,11 +91,11 @@ export function ShardRing({ document, bucket, located, tools }: { document: Ring
         >
           <Center counts={countStates(states)} unit="shard" selected={selected === null ? null : shards[selected].shard} simulated={pretended.length > 0} />
         </Ring>
-        <Legend paint={paint} only={only} onOnly={setOnly} down={down} />
+        <Legend paint={paint} only={only} onOnly={setOnly} down={down} marks={drawnStates.filter((state) => replicas.flat().includes(state))} />
       </div>
       <div class="side">
         {query.key && <LocatedKey name={query.key} located={located} />}
-        {selected !== null ? <ShardDetail shard={shards[selected]} position={selected} total={shards.length} model={model} paint={classes} down={down} /> : (
+        {selected !== null ? <ShardDetail shard={shards[selected]} position={selected} total={shards.length} model={model} paint={classes} stateOf={stateOf} /> : (
           <Panel title="Reading the ring"><p>Each shard of {bucket} is a Raft group for one range of tokens. The outer band shows its leader, and the inner bands its followers.</p></Panel>
         )}
         <FailureLens names={model.nodes} zones={model.zones} unit="shard" really={failed} pretended={pretended} onChange={setPretended} counts={countStates(states)} />

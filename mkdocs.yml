@@ -80,6 +80,7 @@ nav:
           - operating/monitoring.md
           - operating/metrics.md
           - operating/dashboard.md
+          - operating/slow.md
       - Failures:
           - operating/recovery.md
           - operating/forced-recovery.md

@@ -114,10 +114,10 @@ class FollowedRun {
     transport_.await(other);
     CHECK(cluster_.state(cluster_.nodes().front())->restores.empty());  // they fail backups
     INFO(environment_.notices);
-    // Beside a hung member or an exhausted disk, the node must either save all writes or warn.
-    if (trouble != Trouble::hung_member && trouble != Trouble::full_disk)
-      CHECK(warned_ == (trouble == Trouble::dead_follower));
+    // Beside a hung member, the node must either save all writes or warn.
+    if (trouble != Trouble::hung_member) CHECK(warned_ == (trouble == Trouble::dead_follower));
     if (warned_) return;
+    if (trouble == Trouble::full_disk) must({"GET", "/v1/kv/notes?values=true&timeout=1500"});
     const std::map<std::string, long> saved = read_at(bucket, backup::latest_time).values;
     for (const auto& [key, times] : writes_[bucket])
       if (times.acknowledged != 0 && !saved.contains(key))

@@ -40,7 +40,8 @@ bool needs_write_stop(const cluster::State& state, const std::string& bucket,
 /// Returns the epoch, or 0 after a failure. The leader of the metadata releases abandoned holds.
 Task<Epoch> change_hold(const Call& call, Epoch release) {
   const Services& with = call.services;
-  const Instant deadline = with.clock.now() + write_stop_step_time;
+  // Allows for an election: a leader with an exhausted disk resigns only when a write fails.
+  const Instant deadline = with.clock.now() + 2 * write_stop_step_time;
   cluster::CommandBody command = cluster::HoldBucket{call.name.bucket, release};
   auto committing = with.administration.carry_out(std::move(command), origin_of(call), deadline);
   const Result<cluster::Applied> applied = co_await std::move(committing);
@@ -57,7 +58,13 @@ Task<std::optional<FollowerWait>> drain_writes(const Call& call, Epoch hold, Ins
       co_await with.strong_admin.drain(hold, with.clock.now() + write_stop_step_time);
   const auto state = with.administration.state();
   const auto has_drained = [&drained](NodeId node) { return drained.contains(node); };
-  const auto is_settled = [&](NodeId node) { return has_drained(node) || !with.reachable(node); };
+  const std::shared_ptr<const cluster::LivenessView> liveness = with.administration.liveness();
+  // A disk that could not store the hold cannot store writes either.
+  const auto is_settled = [&](NodeId node) {
+    const cluster::MemberLiveness* const member = liveness->find(node);
+    return has_drained(node) || !with.reachable(node) ||
+           (member != nullptr && member->is_stuck_before(hold));
+  };
   if (problem_with_drain(*state, bucket, is_settled) ||
       !absent_writers(*state, *with.metadata.view(), bucket, has_drained).empty())
     co_return std::nullopt;
@@ -76,13 +83,18 @@ Task<std::optional<FollowerWait>> drain_writes(const Call& call, Epoch hold, Ins
 
 Task<WriteStop> stop_writes(const Call& call, cluster::CommandBody removal) {
   const Services& with = call.services;
-  const Instant deadline = with.clock.now() + write_stop_time;
   auto state = with.administration.state();
   WriteStop stop{.unsaved = needs_write_stop(*state, call.name.bucket, std::move(removal))};
   if (!stop.unsaved || cluster::seconds_since(state->follower->reported_us, with.clock.wall()) >
                            cluster::follower_lag_max)
     co_return stop;
   stop.hold = co_await change_hold(call, 0);
+  // A proposal can fail and still be committed, if its leader resigns.
+  if (const auto now = with.administration.state(); stop.hold == 0 &&
+                                                    !state->held.contains(call.name.bucket) &&
+                                                    now->held.contains(call.name.bucket))
+    stop.hold = now->held.at(call.name.bucket);
+  const Instant deadline = with.clock.now() + write_stop_time;
   // If nothing can be confirmed, the follower still gets the time to read what it can.
   std::optional<FollowerWait> wait;
   if (stop.hold != 0) wait = co_await drain_writes(call, stop.hold, deadline);

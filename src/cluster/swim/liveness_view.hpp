@@ -27,6 +27,11 @@ struct MemberLiveness {
 
   /// It lives, but should not be asked first.
   bool degraded() const { return slow || health != swim::health_good; }
+  /// It has not applied `wanted`, and its disk may be unable to store it.
+  [[nodiscard]] bool is_stuck_before(Epoch wanted) const {
+    return epoch < wanted && (health & (swim::health_disk_full | swim::health_disk_hangs |
+                                        swim::health_disk_failed)) != 0;
+  }
   bool operator==(const MemberLiveness&) const = default;
 };
 

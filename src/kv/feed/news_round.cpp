@@ -19,7 +19,7 @@ constexpr Duration round_patience = 1s;
 constexpr Duration round_timeout = 3s;
 
 using Told = Result<std::vector<ArcNews>>;
-using AllTold = Inbox<Told>;
+using AllTold = Inbox<std::pair<NodeId, Told>>;
 
 Task<void> ask(Collaborators with, FeedSource& source, NodeId node, ChangesOrder order,
                Instant deadline, std::shared_ptr<AllTold> answers) {
@@ -29,7 +29,7 @@ Task<void> ask(Collaborators with, FeedSource& source, NodeId node, ChangesOrder
   } else {
     answer = co_await call(with.loop.peers(), node, PeerLane::foreground, order, deadline);
   }
-  answers->send(std::move(answer));
+  answers->send({node, std::move(answer)});
 }
 
 }  // namespace
@@ -58,14 +58,20 @@ Task<Result<NewsByArc>> ask_for_news(Collaborators with, FeedSource& source,
     return found != news.end() &&
            found->second.size() >= watch_quorum(*view, arc.arc, order.n, with.self).votes;
   };
-  for (std::size_t left = plan.size(); left > 0; --left) {
+  const auto is_stuck = [&](const auto& part) {
+    return with.watch.is_stuck(part.first, with.metadata);
+  };
+  while (!plan.empty()) {
     const bool suffices = std::ranges::all_of(asked, has_majority);
+    if (suffices && std::ranges::all_of(plan, is_stuck)) break;
     const Instant until = suffices ? began + round_patience : deadline;
-    std::optional<Told> answer = co_await answers->next(until);
-    if (!answer) break;
-    if (!*answer && answer->error().code == ErrorCode::stale_epoch) co_return answer->error();
-    if (!*answer) continue;
-    for (ArcNews& arc : **answer) news[arc.arc].push_back(std::move(arc));
+    std::optional<std::pair<NodeId, Told>> response = co_await answers->next(until);
+    if (!response) break;
+    plan.erase(response->first);
+    Told& answer = response->second;
+    if (!answer && answer.error().code == ErrorCode::stale_epoch) co_return answer.error();
+    if (!answer) continue;
+    for (ArcNews& arc : *answer) news[arc.arc].push_back(std::move(arc));
   }
   co_return news;
 }

@@ -93,6 +93,14 @@ Duration PeerWatch::expected(NodeId peer) {
          (degraded_.contains(peer) ? degraded_time : Duration());
 }
 
+bool PeerWatch::is_stuck(NodeId peer, const cluster::Metadata& metadata) {
+  refresh(clock_.now());
+  if (!degraded_.contains(peer)) return false;
+  const std::shared_ptr<const cluster::LivenessView> view = liveness_->view();
+  const cluster::MemberLiveness* const member = view->find(peer);
+  return member != nullptr && member->is_stuck_before(metadata.view()->epoch());
+}
+
 bool PeerWatch::slow(NodeId peer) {
   Duration here = expected(peer);
   // A response from another region may take a second round trip, and jitter grows with distance.

@@ -3,6 +3,7 @@
 
 #include "base/node_id.hpp"
 #include "cluster/liveness.hpp"
+#include "cluster/state/view.hpp"
 #include "runtime/clock.hpp"
 
 #include <chrono>
@@ -84,6 +85,9 @@ class PeerWatch {
   bool mute(NodeId peer) { return is_silent_for(peer, muteness_max); }
   /// It answers much later than the others do, even allowing for the distance to its region.
   bool slow(NodeId peer);
+  /// See MemberLiveness::is_stuck_before(). A request of this node's epoch would wait there in
+  /// vain.
+  bool is_stuck(NodeId peer, const cluster::Metadata& metadata);
   /// What a read will probably take; for nodes that are known to be slow more than for all others.
   Duration expected(NodeId peer);
   /// Would it have answered long ago, had it been asked so long ago? Where all are slow nobody

@@ -135,7 +135,7 @@ template <class Order>
 Task<std::optional<Failure>> ArcReader::fill(Window& window, const Order& order, Instant deadline) {
   const std::array abort_on{ErrorCode::stale_epoch};
   Clock& clock = parts_.with.loop.clock();
-  const auto reachable = [this](NodeId node) { return parts_.with.loop.peers().reachable(node); };
+  const auto reachable = [this](NodeId node) { return parts_.with.serves_pages(node); };
   while (!window.complete()) {
     const Window::Wanted& first = window.arcs.front();
     const std::size_t needed = first.told.size() + first.missing();

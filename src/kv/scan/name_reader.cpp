@@ -22,14 +22,14 @@ Failure index_building() {
 bool NameReader::still_good(const Plan& plan, const cluster::View& view, const Asked& asked) const {
   return plan.view.get() == &view && plan.asked == asked &&
          std::ranges::all_of(plan.shares, [this](const auto& share) {
-           return share.first == with_.self || with_.loop.peers().reachable(share.first);
+           return share.first == with_.self || with_.serves_pages(share.first);
          });
 }
 
 Outcome<NameReader::PlanPointer> NameReader::make_plan(std::shared_ptr<const cluster::View> view,
                                                        const Asked& asked,
                                                        Coverage& coverage) const {
-  const auto reachable = [this](NodeId node) { return with_.loop.peers().reachable(node); };
+  const auto reachable = [this](NodeId node) { return with_.serves_pages(node); };
   const std::uint32_t arc_count = view->ring().arc_count();
   const auto plan = std::make_shared<Plan>();
   plan->view = view;
@@ -111,7 +111,7 @@ Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const c
     if (with_.loop.clock().now() >= deadline && !coverage.waits_for_slow())
       co_return too_late(0, plan->needed[order.only_arc.value_or(0)], false);
     Outcome<PlanPointer> made = make_plan(view, asked, coverage);
-    const auto reachable = [this](NodeId node) { return with_.loop.peers().reachable(node); };
+    const auto reachable = [this](NodeId node) { return with_.serves_pages(node); };
     if (!made && coverage.wait_for_slow(reachable)) made = make_plan(view, asked, coverage);
     if (!made) co_return unbuilt ? index_building() : made.error();
     plan = *made;

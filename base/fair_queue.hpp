@@ -14,9 +14,6 @@
 
 namespace ouro {
 
-/// Whether an item starts a request, or continues one that some node has started.
-enum class WorkStage : bool { fresh, begun };
-
 /// Items of one class and stage keep their order. Pure; its owner locks it and bounds its size.
 template <class Item>
 class FairQueue {

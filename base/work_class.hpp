@@ -1,15 +1,38 @@
 // Names the tenant that a piece of work is done for. See docs/internals/flow-control.md.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <utility>
 
 namespace ouro {
 
-/// The other values are hashes of the names of tenants. Peer requests carry them.
-enum class WorkClass : std::uint16_t { none = 0, background = 1, first_tenant = 16 };
+/// Peer requests carry these numbers.
+enum class WorkClass : std::uint16_t {
+  none = 0,  ///< Never waits on a loop: leases, locks, watches and administration.
+  background = 1,
+  unlabeled = 2,      ///< Large requests of peers that name no class.
+  mixed = 15,         ///< Small bundles of several tenants.
+  first_tenant = 16,  ///< From here on, hashes of the names of users and buckets.
+  last_tenant = 0x7fff,
+};
 
-/// The class of the work that this thread is running. Timers, replies, posts and peer calls restore
+constexpr bool is_tenant(WorkClass of) { return of >= WorkClass::mixed; }
+
+/// Adds work of the class `of` to a bundle that has `size` items of the class `bundle`. False if it
+/// needs a new bundle. Small ones are shared, or else many light tenants would never fill any.
+constexpr bool join_bundle(WorkClass& bundle, std::size_t size, WorkClass of) {
+  constexpr std::size_t mixed_max = 16;
+  if (bundle == of) return true;
+  if (size >= mixed_max) return false;
+  bundle = size == 0 ? of : WorkClass::mixed;
+  return true;
+}
+
+/// Whether an item starts a request, or continues one that some node has started.
+enum class WorkStage : bool { fresh, begun };
+
+/// The class of the work that this thread is running. Timers, replies and posts restore
 /// it for the code that they resume. It decides only the order of work, never its result.
 constinit inline thread_local WorkClass current_work_class = WorkClass::none;
 

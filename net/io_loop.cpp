@@ -13,6 +13,7 @@ struct IoLoop::Context : asio::io_context {
 IoLoop::IoLoop(const PeerOptions& options)
     : context_(std::make_unique<Context>()),
       clock_(context_->get_executor()),
+      queue_(context_->get_executor(), clock_),
       transport_(context_->get_executor(), clock_, random_, options) {}
 
 IoLoop::~IoLoop() { end(); }

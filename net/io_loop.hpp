@@ -4,6 +4,7 @@
 #include "net/os/io_clock.hpp"
 #include "net/os/system_random.hpp"
 #include "net/peer/peer_transport.hpp"
+#include "runtime/loop_queue.hpp"
 #include "runtime/worker_registry.hpp"
 #include "runtime/world.hpp"
 
@@ -24,6 +25,7 @@ class IoLoop final : public Loop {
   Clock& clock() override { return clock_; }
   Peers& peers() override { return transport_; }
   Random& random() override { return random_; }
+  LoopQueue& queue() override { return queue_; }
   WorkerRegistry& workers() override { return workers_; }
   PeerTransport& transport() { return transport_; }
 
@@ -40,6 +42,7 @@ class IoLoop final : public Loop {
   std::unique_ptr<Context> context_;
   IoClock clock_;
   SystemRandom random_;
+  LoopQueue queue_;
   WorkerRegistry workers_;
   PeerTransport transport_;
 };

@@ -13,6 +13,9 @@ namespace {
 constexpr std::string_view magic = "OURO";
 constexpr std::size_t checksummed_header_size = frame_header_size - 8;
 constexpr std::size_t deadline_at = 16;
+constexpr unsigned call_bits = 48;
+constexpr std::uint64_t call_mask = (std::uint64_t{1} << call_bits) - 1;
+constexpr std::uint64_t class_flag = std::uint64_t{1} << 63;
 
 std::uint64_t start_checksum(std::string_view header_bytes, std::string_view meta) {
   return hash64(meta, hash64(header_bytes.substr(0, checksummed_header_size)));
@@ -27,6 +30,18 @@ constexpr std::array<std::pair<std::uint8_t, ErrorCode>, 5> wire_errors{{
 }};
 
 }  // namespace
+
+std::uint64_t stream_of_call(std::uint64_t call, WorkClass of) {
+  return class_flag | static_cast<std::uint64_t>(of) << call_bits | (call & call_mask);
+}
+
+WorkClass class_of_stream(std::uint64_t stream) {
+  return static_cast<WorkClass>(stream < class_flag ? 0 : (stream - class_flag) >> call_bits);
+}
+
+std::uint64_t call_of_stream(std::uint64_t stream, std::uint64_t latest) {
+  return latest - ((latest - stream) & call_mask);
+}
 
 std::string encode_hello(const Hello& hello) {
   std::string out(magic);

@@ -6,6 +6,7 @@
 
 #include "base/node_id.hpp"
 #include "base/result.hpp"
+#include "base/work_class.hpp"
 #include "runtime/message.hpp"
 
 #include <array>
@@ -64,6 +65,13 @@ struct FrameHeader {
 };
 constexpr std::size_t frame_header_size = 32;
 constexpr std::size_t attachment_checksum_size = 8;
+
+/// A request's stream number is a set bit, 15 bits of its class, and the low 48 bits of the number
+/// of its call. Every release echoes stream numbers without interpreting them.
+std::uint64_t stream_of_call(std::uint64_t call, WorkClass of);
+WorkClass class_of_stream(std::uint64_t stream);
+/// The number of the call, given that of the connection's latest one.
+std::uint64_t call_of_stream(std::uint64_t stream, std::uint64_t latest);
 
 /// The bytes of a frame before its attachment: header and meta. Kind, sizes and checksum are those
 /// of `message`, which must fit the bounds of runtime/message.hpp.

@@ -1,5 +1,6 @@
 #include "runtime/post.hpp"
 
+#include "base/work_class.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <boost/asio/post.hpp>
@@ -9,11 +10,15 @@
 namespace ouro {
 
 void post_to(const asio::any_io_executor& executor, UniqueFunction<void()> work) {
-  asio::post(executor, std::move(work));
+  asio::post(executor, [of = current_work_class, posted = std::move(work)]() mutable {
+    const WorkScope scope(of);
+    posted();
+  });
 }
 
 Task<void> yield_to(const asio::any_io_executor& executor) {
-  return asio::post(executor, asio::use_awaitable);
+  auto post = [executor](auto resume) { post_to(executor, std::move(resume)); };
+  return asio::async_initiate<const asio::use_awaitable_t<>, void()>(post, asio::use_awaitable);
 }
 
 }  // namespace ouro

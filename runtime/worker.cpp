@@ -1,5 +1,6 @@
 #include "runtime/worker.hpp"
 
+#include "base/work_class.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/worker_registry.hpp"
 #include "runtime/world.hpp"
@@ -43,6 +44,7 @@ Task<void> Worker::run_steps() {
   if (delay_ > Duration() && !closing_) co_await timer_->wait_until(clock_.now() + delay_);
   while (!closing_) {
     note_activity();
+    current_work_class = WorkClass::none;  // until its Governor admits work
     const WorkerStep result = co_await step();
     if (closing_) break;
     const Instant now = clock_.now();

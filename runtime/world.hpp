@@ -13,6 +13,7 @@
 
 namespace ouro {
 
+class LoopQueue;
 class WorkerRegistry;
 
 /// One event loop of a node, and the world as seen from it. Everything in it is for use on that
@@ -24,6 +25,7 @@ class Loop {
   virtual Clock& clock() = 0;
   virtual Peers& peers() = 0;
   virtual Random& random() = 0;
+  virtual LoopQueue& queue() = 0;
   /// Any thread may read it.
   virtual WorkerRegistry& workers() = 0;
 };

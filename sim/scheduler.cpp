@@ -51,6 +51,7 @@ bool Scheduler::step() {
   ++events_;
   trace_.add(static_cast<std::uint64_t>(now_.time_since_epoch().count()));
   trace_.add(static_cast<std::uint64_t>(life));
+  const WorkScope scope(next.mapped().work_class);
   std::move(next.mapped().handler)();
   return true;
 }

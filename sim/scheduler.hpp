@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/random.hpp"
+#include "base/work_class.hpp"
 #include "runtime/clock.hpp"
 #include "sim/trace.hpp"
 
@@ -99,6 +100,7 @@ class Scheduler : public asio::execution_context {  // not final: Asio derives f
   struct Entry {
     Life life;
     Handler handler;
+    WorkClass work_class = current_work_class;
   };
   struct LifeState {
     bool dead = false;

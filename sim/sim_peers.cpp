@@ -187,11 +187,11 @@ void SimPeers::send(NodeId peer, PeerLane lane, Message request, Instant deadlin
   Link& link = **found;
   realign(link);
   FrameHeader header;
-  header.stream = ++last_stream_;
+  header.stream = stream_of_call(++last_stream_, current_work_class);
   header.deadline_ms = milliseconds_until(deadline);
 
   const LinkKey key(peer, lane);
-  auto owned = std::make_unique<Call>(*this, key, header.stream, request.parks);
+  auto owned = std::make_unique<Call>(*this, key, last_stream_, request.parks);
   Call& call = *owned;
   call.frame = encode_frame(header, request);
   call.idle_timeout = request.idle_timeout;
@@ -345,6 +345,7 @@ void SimPeers::received(ConnectionId connection, std::string bytes) {
 void SimPeers::answered(Link& link, const std::string& bytes) {
   Result<WholeFrame> frame = decode_frame(bytes);
   if (!frame) return end_.network.reset(link.connection);
+  frame->header.stream = call_of_stream(frame->header.stream, last_stream_);
   link.last_response = std::max(link.last_response, frame->header.stream);
   const auto call = link.calls.find(frame->header.stream);
   if (call == link.calls.end() || call->second->result) return;  // its deadline has passed

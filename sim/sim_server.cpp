@@ -112,6 +112,7 @@ void SimServer::request_arrived(ConnectionId connection, Session& session,
   if (!handler_)
     return refuse(connection, header.stream,
                   Error{ErrorCode::unreachable, name() + " does not serve yet"});
+  const WorkScope scope(class_of_stream(header.stream));
   const ServedBudget::Request counted{bytes.size(), handler_->parks(frame->message)};
   if (!session.budget.admit(counted))
     return refuse(connection, header.stream,

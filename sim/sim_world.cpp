@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/loop_queue.hpp"
 #include "runtime/worker_registry.hpp"
 
 namespace ouro::sim {
@@ -29,12 +30,14 @@ class SimWorld::SimLoop final : public Loop {
   Clock& clock() override { return clock_; }
   SimPeers& peers() override { return peers_; }
   Random& random() override { return random_; }
+  LoopQueue& queue() override { return queue_; }
   WorkerRegistry& workers() override { return workers_; }
 
  private:
   asio::any_io_executor executor_;
   SimClock clock_;
   SeededRandom random_;
+  LoopQueue queue_{executor_, clock_};
   WorkerRegistry workers_;
   SimPeers peers_;
 };

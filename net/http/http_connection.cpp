@@ -1,6 +1,7 @@
 #include "net/http/http_connection.hpp"
 
 #include "base/check.hpp"
+#include "base/work_class.hpp"
 #include "runtime/http_deferral.hpp"
 
 #include <boost/asio/post.hpp>
@@ -233,6 +234,7 @@ void HttpConnection::start_answer() {
 }
 
 void HttpConnection::resume_task() {
+  const WorkScope scope(WorkClass::none);  // the handler sets it
   if (!std::exchange(task_started_, true)) {
     asio::co_spawn(shared_->executor, answer_requests(shared_from_this()),
                    [](std::exception_ptr error) {

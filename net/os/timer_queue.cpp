@@ -28,6 +28,7 @@ class TimerQueue::QueuedTimer final : public Timer {
     auto suspend = [this, until](Suspended waiter) {
       end_wait();
       if (queue_.shut_down_) return;
+      work_class = current_work_class;
       task.emplace(std::move(waiter));
       queue_.insert(*this, until);
     };
@@ -38,6 +39,7 @@ class TimerQueue::QueuedTimer final : public Timer {
   void call_at(Instant until, UniqueFunction<void()> done) override {
     end_wait();
     if (queue_.shut_down_) return;
+    work_class = current_work_class;
     callback = std::move(done);
     if (until == Instant::min())
       queue_.make_ready(*this);
@@ -53,6 +55,7 @@ class TimerQueue::QueuedTimer final : public Timer {
 
   static constexpr std::size_t none = static_cast<std::size_t>(-1);
   Instant due;
+  WorkClass work_class = WorkClass::none;
   std::size_t heap_index = none;
   std::size_t ready_number = none;  ///< While the callback is in the ready queue.
   std::optional<Suspended> task;
@@ -155,6 +158,7 @@ void TimerQueue::expire() {
 
 void TimerQueue::make_ready(QueuedTimer& timer) {
   Ready& ready = ready_.emplace_back();
+  ready.work_class = timer.work_class;
   if (timer.task) {
     ready.task.emplace(std::move(*timer.task));
     timer.task.reset();
@@ -174,6 +178,7 @@ void TimerQueue::run_ready() {
   std::size_t next = 0;
   for (unsigned round = 0; round < ready_rounds_max && next < ready_.size(); ++round) {
     for (const std::size_t end = ready_.size(); next < end; ++next) {
+      const WorkScope scope(ready_[next].work_class);
       if (QueuedTimer* const timer = std::exchange(ready_[next].timer, nullptr)) {
         timer->ready_number = QueuedTimer::none;
         UniqueFunction<void()> callback = std::move(timer->callback);  // it may destroy the timer

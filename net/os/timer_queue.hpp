@@ -1,6 +1,7 @@
 // The deadlines and the ended waits of one event loop.
 #pragma once
 
+#include "base/work_class.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -36,6 +37,7 @@ class TimerQueue final : public asio::execution_context::service {
   struct Ready {
     std::optional<Suspended> task;
     QueuedTimer* timer = nullptr;
+    WorkClass work_class = WorkClass::none;
   };
 
   void shutdown() override;

@@ -69,8 +69,9 @@ void PeerLink::call(Message request, Instant deadline, Done done) {
   context_.counters.calls.add();
   FrameHeader header;
   header.type = FrameType::request;
-  header.stream = calls_.add(deadline, connection_->queue_end(), std::move(done), request.parks);
-  progress_.last_request = header.stream;
+  progress_.last_request =
+      calls_.add(deadline, connection_->queue_end(), std::move(done), request.parks);
+  header.stream = stream_of_call(progress_.last_request, current_work_class);
   if (request.idle_timeout.count() == 0) {
     connection_->send(header, request, deadline);
     context_.wake_at(deadline);
@@ -79,7 +80,7 @@ void PeerLink::call(Message request, Instant deadline, Done done) {
   header.deadline_ms = milliseconds_until(deadline, now);
   connection_->send(header, request);
   const IdleTimeout timeout(request.idle_timeout, connection_->queue_end());
-  calls_.set_idle_timeout(header.stream, timeout, now);
+  calls_.set_idle_timeout(progress_.last_request, timeout, now);
   context_.wake_at(now + timeout.interval());
 }
 
@@ -119,6 +120,7 @@ void PeerLink::on_frame(Frame frame) {
     return;
   }
   if (frame.header.stream == farewell_stream) return begin_to_part();
+  frame.header.stream = call_of_stream(frame.header.stream, progress_.last_request);
   progress_.last_response = std::max(progress_.last_response, frame.header.stream);
   Done done = calls_.take(frame.header.stream);
   part_if_done();

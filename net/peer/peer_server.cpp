@@ -308,6 +308,7 @@ void PeerServer::begin(std::shared_ptr<Session> session, Frame frame) {
         Error{ErrorCode::timeout, "the deadline passed before the request was started"});
     return;
   }
+  const WorkScope scope(class_of_stream(frame.header.stream));
   const ServedBudget::Request counted{frame.size(), handler_->parks(frame.message)};
   if (!session->try_begin(counted)) {
     session->refuse(frame.header.stream,

@@ -176,8 +176,6 @@ std::optional<HttpResponse> Handler::refuse_access(const HttpHead& head,
   const Checked<Caller> caller = gate_->authenticate(head, route, now);
   if (!caller && route != nullptr && gate_->awaits_token(head, now))
     return announces_body(head) ? std::optional(undecided()) : std::nullopt;
-  const RequestAccounts* const accounts = accounts_of(head);
-  if (caller && accounts != nullptr && accounts->had_turn) return std::nullopt;  // counted before
   if (caller && match) services_.meter.open(head, *match, caller->principal());
   if (caller && caller->signs()) return std::nullopt;  // see admit_signed()
   if (const auto problem = caller ? gate_->throttle(*caller) : caller.error()) {

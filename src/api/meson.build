@@ -68,7 +68,6 @@ api_hot = {
     'http/router.cpp',
     'http/supervision.cpp',
     'http/text.cpp',
-    'http/turns.cpp',
     'http/unsent.cpp',
     'http/value_meta.cpp',
     'http/meter.cpp',

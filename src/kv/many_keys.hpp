@@ -34,7 +34,7 @@ class ManyKeys {
                  parts.with.self,
                  {},
                  &parts.with.reader.rebuilding()}),
-        batches_(parts.with.loop.clock(), parts.with.nursery),
+        batches_(parts.with.loop.clock(), parts.with.nursery, parts.with.loop.queue()),
         surveyor_({parts.with, parts.db, parts.lane, parts.hints}),
         lists_({parts.with, source_}, parts.coordinator, batches_, surveyor_),
         changes_({parts.db, parts.lane, parts.with.metadata, parts.with.loop.clock(),

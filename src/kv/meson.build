@@ -30,7 +30,6 @@ kv_hot = {
   'kv_model': files(
     'flow/arc_load.cpp',
     'flow/epochs.cpp',
-    'flow/fair_share.cpp',
     'flow/governor.cpp',
     'flow/hot_keys.cpp',
     'flow/pace.cpp',

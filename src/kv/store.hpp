@@ -46,6 +46,7 @@ class Store final : public Coordinator, public EagerReader, public Together {
   Task<Outcome<Written>> put_record(Put request) override;
 
   ReplicaService& replica() { return replica_; }
+  const WritePipeline& pipeline() const { return pipeline_; }
   /// What this node's replicas do for clients of any node. Its owner turns it every second.
   ArcLoad& load() { return load_; }
   /// As ReplicaService::missed_epoch().

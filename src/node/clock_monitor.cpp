@@ -52,6 +52,7 @@ class ClockMonitor::ClusterLoop final : public Loop {
   kv::ClusterClock& clock() override { return clock_; }
   Peers& peers() override { return local_.peers(); }
   Random& random() override { return local_.random(); }
+  LoopQueue& queue() override { return local_.queue(); }
   WorkerRegistry& workers() override { return local_.workers(); }
 
  private:

@@ -13,6 +13,8 @@
 #include "kv/wire/transfer_wire.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/loop_queue.hpp"
+#include "runtime/not_served.hpp"
 #include "strong/host/shard_wire.hpp"
 
 #include <utility>
@@ -31,6 +33,29 @@ bool is_page_order(std::uint16_t kind) {
 
 bool is_transfer_or_refill(std::uint16_t kind) {
   return kv::is_transfer_request(kind) || kind == static_cast<std::uint16_t>(kv::RefillKind::ask);
+}
+
+bool is_page_request(std::uint16_t kind) {
+  return is_page_order(kind) || kv::is_kind_of<kv::LookOrder, kv::NameOrder>(kind);
+}
+
+StepSize step_size(const Message& request) {
+  constexpr std::size_t small_meta = 512;
+  const bool few_keys = request.meta.size() <= small_meta && !is_page_request(request.kind);
+  return few_keys ? step_of(request.attachment_size()) : StepSize::large;
+}
+
+/// Requests about keys are independent of each other, and so may wait in their sender's class. The
+/// others keep their order: they either share one class or do not wait.
+WorkClass class_of_request(const Message& request) {
+  if (kv::ReplicaService::is_request(request.kind) || is_page_request(request.kind) ||
+      has_kind(request, strong::ShardMessage::call)) {
+    if (current_work_class != WorkClass::none) return current_work_class;
+    return step_size(request) == StepSize::large ? WorkClass::unlabeled : WorkClass::none;
+  }
+  const bool recovers =
+      kv::is_transfer_request(request.kind) || has_kind(request, kv::HintKind::deliver);
+  return recovers ? WorkClass::background : WorkClass::none;
 }
 
 /// Adapts a target whose answer() does not depend on the sender.
@@ -130,12 +155,23 @@ void Dispatcher::add(bool (*claims)(std::uint16_t kind), Handler handler) {
 
 Task<Message> Dispatcher::answer(NodeId from, Message request, Instant deadline) {
   const Handler& handler = handlers_[request.kind < kind_limit ? index_[request.kind] : 0];
+  current_work_class = class_of_request(request);  // the server starts the task with it
+  if (!parts_.with.loop.queue().try_inline(step_size(request)))
+    return answer_in_turn(handler, {from, deadline}, std::move(request));
   return handler(from, std::move(request), deadline);
 }
 
+Task<Message> Dispatcher::answer_in_turn(const Handler& handler, Caller caller, Message request) {
+  co_await parts_.with.loop.queue().turn();
+  if (parts_.with.loop.clock().now() >= caller.deadline) co_return not_served();
+  co_return co_await handler(caller.node, std::move(request), caller.deadline);
+}
+
 bool Dispatcher::try_start(NodeId from, Message& request, Instant deadline, Respond& respond) {
+  const WorkScope scope(class_of_request(request));
   if (kv::ReplicaService::is_request(request.kind))
-    return parts_.store.replica().try_start(request, deadline, respond);
+    return parts_.with.loop.queue().try_inline(step_size(request)) &&
+           parts_.store.replica().try_start(request, deadline, respond);
   return strong::is_shard_message(request.kind) &&
          parts_.shards.try_start(from, request, deadline, respond);
 }

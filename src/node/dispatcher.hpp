@@ -56,6 +56,7 @@ class Dispatcher final : public PeerHandler {
   void on(Serve handler, bool (*claims)(std::uint16_t kind) = kv::is_kind_of<Request>);
   void add_reads();
   void add_repairs();
+  Task<Message> answer_in_turn(const Handler& handler, Caller caller, Message request);
   Task<Message> answer_agree(NodeId from, Message request, Instant deadline);
   Task<Message> answer_transfer(NodeId from, Message request, Instant deadline);
 

@@ -105,7 +105,7 @@ LoopServices::LoopServices(Loop& on, std::size_t at, Parts parts)
               parts.self,
               {.scan = kv::chunk_limits(parts.repair.chunk_keys),
                .seed_keys = parts.repair.seed_chunk_keys}}),
-      governor(on.clock(), parts.pace),
+      governor(on.clock(), parts.pace, &on.queue()),
       hint_shelf({parts.db, parts.hint_reader, on.clock(), statistics, at, parts.map.loops,
                   parts.hint_limits}),
       receiver({parts.db, home, parts.transfer_lane, on.clock(), on.peers(), parts.metadata,
@@ -120,7 +120,7 @@ LoopServices::LoopServices(Loop& on, std::size_t at, Parts parts)
       documents({parts.time.local_loop(at), parts.metadata, parts.self.node, nursery}),
       watch(on.clock(), &parts.liveness),
       door(statistics.refusals[kv::Refusal::slow]),
-      meter(*parts.usage, at, door, on.clock()),
+      meter(*parts.usage, on.queue(), door, on.clock()),
       parts_(parts),
       heartbeat_("heartbeat", on, std::bind_front(&LoopServices::beat, this), second),
       arc_upkeep_("arc_upkeep", on, std::bind_front(&LoopServices::keep_arcs, this), second),
@@ -349,10 +349,30 @@ Task<void> LoopServices::change(Terms terms) {
   http->set_slow(terms.slow_request);
   http->set_query_plus(terms.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
   governor.limit(terms.pace);
+  configure_queue(terms.pace.priority);
   co_return;
 }
 
+void LoopServices::configure_queue(kv::BackgroundPriority priority) {
+  loop.queue().configure(
+      {parts_.usage->paces, kv::background_weight(priority), &statistics.loop_queue_wait});
+}
+
+Task<bool> LoopServices::drain_writes(Instant deadline) {
+  constexpr Duration poll_interval = std::chrono::milliseconds(2);
+  Clock& clock = loop.clock();
+  std::vector<WorkTracker::Mark> marks = parts_.strong->fenced_writes(index);
+  marks.push_back(loop.queue().tracker().mark());
+  const auto has_ended = [](const WorkTracker::Mark& mark) { return mark.expired(); };
+  while (!std::ranges::all_of(marks, has_ended) || store->pipeline().has_fenced_writes()) {
+    if (clock.now() >= deadline || shutdown_.stop_requested()) co_return false;
+    co_await sleep_until(clock, clock.now() + poll_interval);
+  }
+  co_return true;
+}
+
 Task<void> LoopServices::start() {
+  configure_queue(parts_.pace.priority);
   loop.peers().serve(*dispatcher);
   if (index == 0) parts_.time.start();
   pulse = queue_watched_ = loop.clock().now();
@@ -432,8 +452,8 @@ Task<WorkerStep> LoopServices::keep_arcs() {
 Task<WorkerStep> LoopServices::watch_queue() {
   const Instant now = loop.clock().now();
   const Duration late = now - (queue_watched_ + queue_tick);
-  door.turn(now, late);
-  meter.tick(now, late);
+  door.turn(now, late + loop.queue().take_longest_wait());
+  meter.tick(now);
   gate->sweep();
   queue_watched_ = loop.clock().now();
   co_return WorkerStep::idle(queue_tick);
@@ -451,6 +471,7 @@ Task<void> LoopServices::close() {
   many->close();
   co_await workers_.close();
   co_await nursery.close();
+  loop.queue().configure({});  // the loop outlives the statistics
   if (index == 0) co_await parts_.time.close();
 }
 

@@ -131,6 +131,9 @@ class LoopServices {
   /// Ends the background work and waits for what is under way. On its loop, after the last
   /// client and peer were answered.
   Task<void> close();
+  /// Waits for the queued steps, and for begun writes that the view would now reject. False if they
+  /// outlast `deadline`.
+  Task<bool> drain_writes(Instant deadline);
 
   Loop& loop;
   const std::size_t index;
@@ -197,6 +200,7 @@ class LoopServices {
   bool has_quorum() const;
   Task<WorkerStep> beat();
   Task<WorkerStep> keep_arcs();
+  void configure_queue(kv::BackgroundPriority priority);
   Task<WorkerStep> watch_queue();
   Task<std::string> tell_hints() const;
   Task<std::string> tell_slow() const;

@@ -327,6 +327,9 @@ class Node::Impl {
                                             *administration_, identity_->node, *time_,
                                             [this](engine::Db& db) {
                                               scrub_->add({"strong", db});
+                                            },
+                                            [this](std::size_t loop, Instant deadline) {
+                                              return services(loop).drain_writes(deadline);
                                             }});
     control_->on_change([this] { strong_->wake(); });
     const LoopServices::Parts parts{*storage_.data,
@@ -404,8 +407,8 @@ class Node::Impl {
     ClockMonitor::provide(documents);
     access_->provide(documents);
     supervisor_.provide(documents);
-    usage_monitor_.emplace(UsageMonitor::Parts{world_.loop(0), documents, control_->metadata(),
-                                               usage_, identity_->node});
+    usage_monitor_.emplace(
+        UsageMonitor::Parts{world_.loop(0), documents, control_->metadata(), usage_});
     retention_.emplace(RetentionMonitor::Parts{world_.loop(0), documents, *control_, *storage_.data,
                                                *repair_, strong_->loops()});
   }

@@ -18,7 +18,6 @@ namespace {
 constexpr Duration quota_poll_interval = std::chrono::seconds(2);
 constexpr Duration size_poll_timeout = std::chrono::seconds(1);
 constexpr Duration all_sizes_interval = std::chrono::minutes(1);
-constexpr Duration lone_tenant_interval = std::chrono::seconds(1);
 /// Larger clusters poll less often, so that the cost for each node stays the same.
 constexpr Duration poll_time_per_node = std::chrono::milliseconds(20);
 constexpr Duration poll_time_per_part = std::chrono::microseconds(200);
@@ -33,33 +32,21 @@ bool has_quotas(const cluster::View& view) {
 
 UsageMonitor::UsageMonitor(Parts parts)
     : parts_(parts),
-      sizes_("quota_monitor", parts.loop, std::bind_front(&UsageMonitor::poll_sizes, this)),
-      load_("load_monitor", parts.loop, std::bind_front(&UsageMonitor::poll_load, this)) {
+      sizes_("quota_monitor", parts.loop, std::bind_front(&UsageMonitor::poll_sizes, this)) {
   parts.documents.provide(api::traffic_document,
                           [this](const api::DocumentRequest&) { return own_traffic(); });
-  parts.documents.provide(api::load_document,
-                          [this](const api::DocumentRequest&) { return own_load(); });
 }
 
 Task<std::string> UsageMonitor::own_traffic() const {
   co_return api::traffic_rates_json(parts_.usage.rates());
 }
 
-Task<std::string> UsageMonitor::own_load() const {
-  co_return api::load_report_json(parts_.usage.own_load());
-}
-
 Task<void> UsageMonitor::start() {
   sizes_.start();
-  load_.start();
   co_return;
 }
 
-Task<void> UsageMonitor::close() {
-  load_.stop();
-  co_await sizes_.close();
-  co_await load_.close();
-}
+Task<void> UsageMonitor::close() { co_await sizes_.close(); }
 
 Task<WorkerStep> UsageMonitor::poll_sizes() {
   const Instant now = parts_.loop.clock().now();
@@ -87,26 +74,6 @@ Task<WorkerStep> UsageMonitor::poll_sizes() {
   parts_.metadata.set_stored_sizes(sizes.with_quota);
   parts_.usage.set_sizes(std::move(sizes));
   co_return WorkerStep::idle(std::max(quota_poll_interval, pause));
-}
-
-Task<WorkerStep> UsageMonitor::poll_load() {
-  kv::LoadReport own = parts_.usage.own_load(), peers;
-  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  const bool polls = parts_.usage.paces && own.has_heavy_tenant() && view->nodes().size() > 1;
-  if (polls) {
-    api::DocumentRequest request{api::load_document};
-    const std::vector<api::NodeDocument> nodes =
-        co_await parts_.documents.of_all(std::move(request));
-    for (const api::NodeDocument& node : nodes)
-      if (const cluster::Node* const peer = view->node_named(node.node);
-          peer != nullptr && peer->id != parts_.self)
-        peers.add(api::parse_load_report(node));
-  }
-  own.add(peers);
-  parts_.usage.set_peer_load(std::move(peers));
-  const Duration pause =
-      polls && own.tenants.size() > 1 ? kv::FairShare::window : lone_tenant_interval;
-  co_return WorkerStep::idle(std::max(pause, std::ssize(view->nodes()) * poll_time_per_node));
 }
 
 }  // namespace ouro::node

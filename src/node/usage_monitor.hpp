@@ -1,4 +1,4 @@
-// Learns from the other nodes how large the buckets are, and who loads the cluster.
+// Learns from the other nodes how large the buckets are.
 #pragma once
 
 #include "api/monitoring/documents/node_documents.hpp"
@@ -11,7 +11,7 @@
 
 namespace ouro::node {
 
-/// Sends nothing while there are no quotas, no heavy tenants and no readers of the metrics. For use
+/// Sends nothing while there are no quotas and no readers of the metrics. For use
 /// on the documents' loop. Borrows its parts.
 class UsageMonitor {
  public:
@@ -20,9 +20,8 @@ class UsageMonitor {
     api::NodeDocuments& documents;
     cluster::ReplicatedMetadata& metadata;
     api::NodeUsage& usage;
-    NodeId self{};
   };
-  /// Provides api::traffic_document and api::load_document.
+  /// Provides api::traffic_document.
   explicit UsageMonitor(Parts parts);
 
   Task<void> start();
@@ -30,12 +29,10 @@ class UsageMonitor {
 
  private:
   Task<WorkerStep> poll_sizes();
-  Task<WorkerStep> poll_load();
   Task<std::string> own_traffic() const;
-  Task<std::string> own_load() const;
 
   Parts parts_;
-  FunctionWorker sizes_, load_;
+  FunctionWorker sizes_;
   Instant all_sizes_due_{};
 };
 

@@ -193,7 +193,8 @@ struct Bench {
   Counter refused;
   kv::Door door{refused};
   NodeUsage usage;
-  Meter meter{usage, 0, door, clock};
+  LoopQueue queue{scheduler.executor(life), clock};
+  Meter meter{usage, queue, door, clock};
   Handler handler{services()};
 
   Services services(OwnFakes own = {}) {

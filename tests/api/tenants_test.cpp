@@ -3,10 +3,8 @@
 #include "api/http/meter.hpp"
 #include "api/monitoring/usage/size_report.hpp"
 #include "cluster/state/command_codec.hpp"
-#include "runtime/http_deferral.hpp"
 #include "tests/api/bench.hpp"
 
-#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -18,75 +16,6 @@ namespace ouro::api::tenants_test {
 namespace {
 
 using namespace std::chrono_literals;
-
-/// A loop with one tenant, which sends 20,000 requests a second unless it is paced.
-struct Paced {
-  /// Returns its rate at the end.
-  double run(Duration time, const kv::LoadReport& peers) {
-    double rate = 0;
-    for (const Instant end = now + time; now < end; now += kv::FairShare::window) {
-      rate = heavy.is_paced() ? std::min(20'000.0, 1e9 / static_cast<double>(heavy.spacing.count()))
-                              : 20'000;
-      heavy.turns = static_cast<std::uint64_t>(rate / 4);
-      heavy.work = heavy.turns * request_operations * kv::operation_work;
-      heavy.end_window(kv::FairShare::window);
-      kv::LoadReport load = share.report(tenants);
-      load.add(peers);
-      share.adjust(now, tenants, load);
-    }
-    return rate;
-  }
-
-  Instant now{1h};
-  std::uint64_t request_operations = 1;
-  kv::Tenant heavy{.is_user = true};
-  kv::FairShare::Tenants tenants{{"heavy", &heavy}};
-  kv::FairShare share;
-};
-
-TEST_CASE("a heavy tenant is paced while a light one waits behind it on another node",
-          "[tenants]") {
-  Paced loop;
-  loop.run(3s, {});
-  const double rate = loop.run(3s, {{{"light", 100}}, 0.9});
-  CHECK(rate < 11'000);
-  CHECK(rate > 4'000);
-  SECTION("the light one leaves") { CHECK(loop.run(1s, {{}, 0.9}) > 19'999); }
-  SECTION("the queue ends") { CHECK(loop.run(6s, {{{"light", 100}}, 0}) > 19'999); }
-}
-
-TEST_CASE("a tenant is not paced alone, beside its equal, or without a queue", "[tenants]") {
-  const std::vector<kv::LoadReport> peers{
-      {{}, 1}, {{{"equal", 15'000}}, 1}, {{{"probe", 1}}, 1}, {{{"light", 100}}, 0.1}};
-  for (const kv::LoadReport& load : peers) CHECK(Paced().run(5s, load) > 19'999);
-}
-
-TEST_CASE("a heavy bucket keeps its rate, and only its large requests take turns", "[tenants]") {
-  Paced loop;
-  loop.heavy.is_user = false;
-  CHECK(loop.run(5s, {{{"light", 10}}, 1}) > 19'999);
-  CHECK_FALSE(loop.heavy.takes_turns());
-  loop.request_operations = 1000;
-  CHECK(loop.run(5s, {{{"light", 10}}, 1}) > 19'999);
-  CHECK(loop.heavy.turn_size == kv::slice_operations);
-  loop.run(1s, {{}, 1});
-  CHECK_FALSE(loop.heavy.takes_turns());
-}
-
-TEST_CASE("rare long stalls count as a queue for as long as they last", "[tenants]") {
-  kv::FairShare share;
-  for (int i = 1; i <= 100; ++i) share.sample(i % 10 == 5 ? 250ms : 0ms);
-  CHECK(share.report({}).queued > 0.45);
-  CHECK(share.report({}).queued < 0.65);
-}
-
-TEST_CASE("turns are evenly spaced, and no request waits longer than it may", "[tenants]") {
-  kv::Tenant tenant{.spacing = 100ms};
-  const Instant now{1h};
-  for (const Duration wait : {0ms, 100ms, 200ms, 250ms, 250ms})
-    CHECK((tenant.reserve_turn(now, 250ms) == now + wait));
-  CHECK((tenant.reserve_turn(now + 300ms, 250ms) == now + 300ms));
-}
 
 struct Metered : Bench {
   Metered() : Bench(kv::Door::Limits{.requests = 8}) {}
@@ -122,49 +51,20 @@ TEST_CASE("a tenant that fills the node gets 429, and another is served at once"
 
 TEST_CASE("a light request passes heavy ones, which then run without pauses", "[tenants]") {
   Metered node;
-  Account& account = *node.meter.bucket("heavy");
-  account.tenant.turn_size = kv::slice_operations;
-  LoopSemaphore::Permit current = account.slice.try_acquire(kv::slice_operations);
-  const auto first = node.get("/v1/kv/heavy/k"), second = node.get("/v1/kv/heavy/k");
+  node.queue.set_step_time(10ms);
+  std::vector<decltype(node.get(""))> heavy(20);
+  for (auto& each : heavy) each = node.get("/v1/kv/heavy/k");
+  node.scheduler.run_for(15ms);
   const auto light = node.get("/v1/kv/light/k");
-  node.scheduler.run_for(10ms);
-  CHECK((light->has_value() && !first->has_value() && !second->has_value()));
-  current.release();
-  node.scheduler.run_for(1ms);
-  CHECK((status_in(first) == 404 && status_in(second) == 404));
-  CHECK(account.usage.delayed == 2);
-}
-
-TEST_CASE("a paced tenant waits, and its large body stays unread meanwhile", "[tenants]") {
-  Metered node;
-  node.meter.bucket("heavy")->tenant = {
-      .spacing = 100ms, .next_turn = node.clock.now() + 100ms, .turn_size = 1};
-  HttpRequest put;
-  put.head.method = HttpMethod::put;
-  put.head.target = "/v1/kv/heavy/k";
-  put.head.content_length = Guard::large_body + 1;
-  const HttpHandler::Admission first = node.guard.admit(put.head);
-  REQUIRE(first.refusal.status == http_undecided);
-  put.head.route = first.route;
-  const auto turn = sim::start(node.scheduler, node.life, node.guard.answer(put));
-  const auto heavy = node.get("/v1/kv/heavy/k"), light = node.get("/v1/kv/light/k");
-  node.scheduler.run_for(90ms);
-  CHECK((light->has_value() && !heavy->has_value() && !turn->has_value()));
-  node.scheduler.run_for(120ms);
-  CHECK(heavy->has_value());
-  CHECK(status_in(turn) == http_undecided);
-  CHECK(node.guard.admit(put.head).refusal.status == 0);
-}
-
-TEST_CASE("a paced request waits for up to a quarter of its timeout", "[tenants]") {
-  Metered node;
-  node.meter.bucket("heavy")->tenant = {
-      .spacing = 1s, .next_turn = node.clock.now() + 10s, .turn_size = 1};
-  const auto heavy = node.get("/v1/kv/heavy/k?timeout=4000");
-  node.scheduler.run_for(900ms);
-  CHECK_FALSE(heavy->has_value());
-  node.scheduler.run_for(200ms);
-  CHECK(status_in(heavy) == 404);
+  node.scheduler.run_for(15ms);
+  CHECK(status_in(light) == 404);
+  const auto last = node.get("/v1/kv/heavy/k");
+  node.scheduler.run_for(170ms);
+  CHECK_FALSE(last->has_value());
+  node.scheduler.run_for(20ms);
+  CHECK(status_in(last) == 404);
+  CHECK(node.meter.bucket("heavy")->usage.delayed == 1);
+  CHECK(node.meter.bucket("light")->usage.delayed == 0);
 }
 
 TEST_CASE("the series are bounded, miss no request, and come to name the busiest", "[tenants]") {

@@ -18,7 +18,8 @@ using namespace std::chrono_literals;
 /// Operations that take a second each, and are counted.
 struct Bench : VirtualTime {
   Nursery nursery{scheduler.executor(life), clock};
-  BatchPath batches{clock, nursery};
+  LoopQueue queue{scheduler.executor(life), clock};
+  BatchPath batches{clock, nursery, queue};
   std::size_t begun = 0, at_once = 0, most_at_once = 0, ended = 0;
 
   Task<void> operation() {

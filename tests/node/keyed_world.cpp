@@ -75,6 +75,7 @@ class KeyedLoop final : public Loop {
   Clock& clock() override { return inner_.clock(); }
   Peers& peers() override { return peers_; }
   Random& random() override { return inner_.random(); }
+  LoopQueue& queue() override { return inner_.queue(); }
   WorkerRegistry& workers() override { return inner_.workers(); }
 
  private:

@@ -3,6 +3,7 @@
 
 #include "base/check.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/loop_queue.hpp"
 #include "runtime/worker_registry.hpp"
 #include "runtime/world.hpp"
 
@@ -22,12 +23,14 @@ class TimerLoop final : public Loop {
     return *peers_;
   }
   Random& random() override { check_failed(__FILE__, __LINE__); }
+  LoopQueue& queue() override { return queue_; }
   WorkerRegistry& workers() override { return workers_; }
 
  private:
   asio::any_io_executor executor_;
   Clock& clock_;
   Peers* peers_;
+  LoopQueue queue_{executor_, clock_};
   WorkerRegistry workers_;
 };
 

@@ -161,9 +161,6 @@ bool audits_data(const Call& call) {
 }
 
 void charge_operations(const Call& call, std::size_t count) {
-  const RequestAccounts* const accounts = accounts_of(call.request.head);
-  if (accounts != nullptr && accounts->tenant)
-    accounts->tenant->tenant.work += count * kv::operation_work;
   const security::Principal* const principal = call.caller.principal();
   if (principal != nullptr && principal->limiter != nullptr && count > 1)
     principal->limiter->charge(call.caller.gate()->clock().now(), count - 1);

@@ -3,12 +3,9 @@
 #include "api/http/body_admission.hpp"
 #include "api/http/meter.hpp"
 #include "api/http/router.hpp"
-#include "api/http/turns.hpp"
 #include "api/http/unsent.hpp"
 #include "runtime/coroutine.hpp"
-#include "runtime/http_deferral.hpp"
 
-#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <utility>
@@ -21,10 +18,6 @@ bool is_for_data(const HttpHead& head) {
   return route != nullptr && route->traffic >= RouteTraffic::key;
 }
 
-/// Its address is the HttpHead::route of a request that waits for its turn with its body unread.
-constexpr char waiting_route = 0;
-constexpr Duration turn_wait_max = std::chrono::seconds(2);
-
 std::shared_ptr<Account> tenant_account(const HttpHead& head) {
   const RequestAccounts* const accounts = accounts_of(head);
   return accounts != nullptr ? accounts->tenant : nullptr;
@@ -35,9 +28,9 @@ kv::Tenant* tenant_of(const HttpHead& head) {
   return accounts != nullptr && accounts->tenant ? &accounts->tenant->tenant : nullptr;
 }
 
-bool needs_turn(const RequestAccounts* accounts) {
-  return accounts != nullptr && accounts->tenant && accounts->tenant->tenant.takes_turns() &&
-         !accounts->had_turn;
+StepSize step_size(const HttpRequest& request) {
+  const bool one_key = route_of(request.head)->traffic == RouteTraffic::key;
+  return one_key ? step_of(request.body.size()) : StepSize::large;
 }
 
 }  // namespace
@@ -45,14 +38,9 @@ bool needs_turn(const RequestAccounts* accounts) {
 HttpHandler::Admission Guard::admit(const HttpHead& head) {
   Admission admission = behind_.admit(head);
   const bool large = head.chunked || head.content_length > large_body;
-  if (admission.refusal.status == 0 && large && is_for_data(head)) {
-    if (!door_.open_to(tenant_of(head))) {
-      admission.refusal = turn_away(head);
-    } else if (needs_turn(accounts_of(head)) && tenant_of(head)->is_paced()) {
-      admission.refusal.status = http_undecided;
-      admission.route = &waiting_route;
-    }
-  }
+  if (admission.refusal.status == 0 && large && is_for_data(head) &&
+      !door_.open_to(tenant_of(head)))
+    admission.refusal = turn_away(head);
   close_if_cut_off(admission.refusal);
   return admission;
 }
@@ -60,14 +48,16 @@ HttpHandler::Admission Guard::admit(const HttpHead& head) {
 Task<HttpResponse> Guard::answer(HttpRequest& request) { return answer_by_start(request); }
 
 Continuation Guard::start(HttpRequest& request, HttpResponse& response) {
+  const WorkScope scope(WorkClass::none);
   if (is_for_data(request.head)) {
     RequestAccounts* const accounts = accounts_of(request.head);
-    if (accounts == nullptr) return enter(request, response);
-    if (!accounts->tenant && meter_ != nullptr) meter_->open_batch(*accounts, request.body.view());
-    if (request.head.route == &waiting_route || needs_turn(accounts))
-      return wait_for_turn(*accounts, request, response);
-    accounts->charge_turn();
-    return enter(request, response);
+    if (accounts != nullptr && meter_ != nullptr) {
+      if (!accounts->tenant) meter_->open_batch(*accounts, request.body.view());
+      accounts->tenant->active = request.received;
+      current_work_class = accounts->tenant->work_class;
+    }
+    const bool open = door_.open() || door_.open_to(tenant_of(request.head));
+    return open ? inside(request, response) : wait_outside(request, response);
   }
   Continuation rest = behind_.start(request, response);
   if (rest.valid()) return unguarded(std::move(rest), response);
@@ -75,28 +65,11 @@ Continuation Guard::start(HttpRequest& request, HttpResponse& response) {
   return {};
 }
 
-Continuation Guard::enter(HttpRequest& request, HttpResponse& response) {
-  const bool open = door_.open() || door_.open_to(tenant_of(request.head));
-  return open ? inside(request, response) : wait_outside(request, response);
-}
-
-// Pacing never rejects: a request that has waited long enough goes on.
-Continuation Guard::wait_for_turn(RequestAccounts& accounts, HttpRequest& request,
-                                  HttpResponse& response) {
-  const Instant now = clock_.now();
-  const Duration wait_max = std::min(turn_wait_max, request_timeout(request.head) / 4);
-  kv::Tenant& tenant = accounts.tenant->tenant;
-  const Instant turn = tenant.is_paced() ? tenant.reserve_turn(now, wait_max) : now;
-  if (turn > now) co_await sleep_until(clock_, turn);
-  const bool queued = co_await await_slice(accounts.tenant, clock_, now + wait_max);
-  if (turn > now || queued) ++accounts.tenant->usage.delayed;
-  if (request.head.route == &waiting_route) {
-    accounts.had_turn = true;
-    response.status = http_undecided;
-    co_return;
-  }
-  accounts.charge_turn();
-  Continuation rest = enter(request, response);
+Continuation Guard::wait_for_turn(HttpRequest& request, HttpResponse& response) {
+  LoopQueue& queue = meter_->queue();
+  if (queue.is_shared() && queue.has_backlog()) ++tenant_account(request.head)->usage.delayed;
+  co_await queue.turn(WorkStage::fresh);
+  Continuation rest = behind_.start(request, response);
   if (rest.valid()) co_await std::move(rest);
 }
 
@@ -117,6 +90,8 @@ Continuation Guard::wait_outside(HttpRequest& request, HttpResponse& response) {
     response.close = false;  // a new connection would only cost more
     co_return;
   }
+  const std::shared_ptr<Account> account = tenant_account(request.head);
+  current_work_class = account ? account->work_class : WorkClass::none;
   Continuation rest = inside(request, response);
   if (rest.valid()) co_await std::move(rest);
 }
@@ -137,7 +112,8 @@ HttpResponse Guard::turn_away(const HttpHead& head) {
 }
 
 Continuation Guard::inside(HttpRequest& request, HttpResponse& response) {
-  Continuation rest = behind_.start(request, response);
+  const bool waits = meter_ != nullptr && !meter_->queue().try_inline(step_size(request));
+  Continuation rest = waits ? wait_for_turn(request, response) : behind_.start(request, response);
   if (rest.valid() || lacks_memory(request, response))
     return stay_inside(std::move(rest), request, response);
   const kv::Door::Visit counted(door_);
@@ -148,6 +124,7 @@ Continuation Guard::inside(HttpRequest& request, HttpResponse& response) {
 Continuation Guard::stay_inside(Continuation rest, HttpRequest& request, HttpResponse& response) {
   // A node that is killed may destroy the request before this frame.
   const std::shared_ptr<Account> account = tenant_account(request.head);
+  if (account) current_work_class = account->work_class;
   const kv::Door::Visit visit(door_, account ? &account->tenant : nullptr);
   if (rest.valid()) co_await std::move(rest);
   close_if_cut_off(response);

@@ -16,7 +16,6 @@ namespace ouro::api {
 
 class Meter;
 class Unsent;
-struct RequestAccounts;
 
 /// Stands before the handler of one event loop; borrows all it is given. Only requests for data are
 /// ever turned away, with 503 and Retry-After: an operator may be about to help.
@@ -26,7 +25,7 @@ struct RequestAccounts;
 /// connection costs two refusals a second at most, and who finds room by then is served. Only a
 /// large body is not let in for that: those that wait would take the memory of those that work.
 ///
-/// Requests of a heavy tenant (kv/flow/fair_share.hpp) first wait for their turn. A tenant
+/// With a meter, admitted requests wait for their tenant's turn in the LoopQueue. A tenant
 /// that is rejected while it has more than its share of the room gets 429.
 class Guard final : public HttpHandler {
  public:
@@ -56,9 +55,7 @@ class Guard final : public HttpHandler {
   Continuation wait_outside(HttpRequest& request, HttpResponse& response);
   Continuation unguarded(Continuation rest, HttpResponse& response);
   void close_if_cut_off(HttpResponse& response) const;
-  Continuation enter(HttpRequest& request, HttpResponse& response);
-  Continuation wait_for_turn(RequestAccounts& accounts, HttpRequest& request,
-                             HttpResponse& response);
+  Continuation wait_for_turn(HttpRequest& request, HttpResponse& response);
   HttpResponse turn_away(const HttpHead& head);
   bool lacks_memory(const HttpRequest& request, const HttpResponse& response) const;
   Task<HttpResponse> repeat_read(HttpRequest& request, HttpResponse rejection);

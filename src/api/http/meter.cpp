@@ -1,19 +1,27 @@
 #include "api/http/meter.hpp"
 
 #include "api/http/router.hpp"
+#include "base/hash.hpp"
 #include "kv/model/placed.hpp"
 #include "runtime/url.hpp"
 #include "security/authenticator.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <utility>
 
 namespace ouro::api {
 namespace {
 
-/// Scans, queries, batches and transactions parse or encode their bytes, which a value's are not.
-constexpr std::uint64_t json_byte_work = 8;
+constexpr Duration usage_window = std::chrono::milliseconds(250);
+constexpr Duration tenant_idle_time = std::chrono::seconds(1);
+
+WorkClass class_of_tenant(std::string_view name) {
+  constexpr auto first = static_cast<unsigned>(WorkClass::first_tenant);
+  constexpr auto count = static_cast<unsigned>(WorkClass::last_tenant) - first + 1;
+  return static_cast<WorkClass>(first + hash64(name) % count);
+}
 
 }  // namespace
 
@@ -21,7 +29,7 @@ const std::shared_ptr<Account>& Meter::account(Accounts& accounts, std::string_v
   if (const auto known = accounts.find(name); known != accounts.end()) return known->second;
   const std::string kept(accounts.size() < accounts_max ? name : other_accounts);
   std::shared_ptr<Account>& added = accounts[kept];
-  if (!added) added = std::make_shared<Account>(Account{kept});
+  if (!added) added = std::make_shared<Account>(Account{kept, class_of_tenant(kept)});
   return added;
 }
 
@@ -67,7 +75,6 @@ void Meter::open(const HttpHead& head, const Match& match, const security::Princ
   if (route.traffic < RouteTraffic::key) return accounts.tenant.reset();
   const std::shared_ptr<Account>& tenant = accounts.user ? accounts.user : accounts.bucket;
   if (accounts.tenant != tenant) accounts.tenant = tenant;
-  accounts.byte_work = route.traffic == RouteTraffic::key ? 1 : json_byte_work;
 }
 
 // Parsing the batch is much of the work that has to wait. A wrong guess only changes whose turn the
@@ -85,7 +92,7 @@ void Meter::open_batch(RequestAccounts& accounts, std::string_view body) {
 void Meter::close(const HttpHead& head, const HttpResponse& response) {
   RequestAccounts* const accounts = accounts_of(head);
   if (accounts == nullptr) return;
-  accounts->open = accounts->had_turn = false;
+  accounts->open = false;
   if (response.status == 403) accounts->bucket.reset();  // it may be that of another tenant
   if (head.method != HttpMethod::head)
     accounts->charge_bytes(
@@ -97,33 +104,26 @@ void Meter::close(const HttpHead& head, const HttpResponse& response) {
   if (accounts->bucket) ++accounts->bucket->usage.errors;
 }
 
-void Meter::tick(Instant now, Duration late) {
-  share_.sample(late);
-  if (window_began_ == Instant()) window_began_ = now;
-  const Duration length = now - window_began_;
-  if (length < kv::FairShare::window) return;
+void Meter::tick(Instant now) {
+  if (now - window_began_ < usage_window) return;
   window_began_ = now;
-  kv::FairShare::Tenants tenants;
-  const auto drain = [&](Accounts& accounts, const char* kind) {
+  std::size_t tenants = 0;
+  const auto is_active = [now](const Account& each) {
+    return each.tenant.inside > 0 || each.active > now - tenant_idle_time;
+  };
+  const auto drain = [&](Accounts& accounts) {
     UsageCounts counts;
     for (const auto& [name, each] : accounts) {
       if (each->usage.work() > 0) counts[name] = std::exchange(each->usage, {});
-      each->tenant.is_user = &accounts == &accounts_.users;
-      each->tenant.end_window(length);
-      if (each->tenant.is_active())
-        tenants[kind + name] = &each->tenant;
-      else
-        each->tenant.set_light();
+      if (is_active(*each)) ++tenants;
     }
-    std::erase_if(accounts, [](const auto& each) {
-      return each.second.use_count() == 1 && !each.second->tenant.is_active();
+    std::erase_if(accounts, [&](const auto& each) {
+      return each.second.use_count() == 1 && !is_active(*each.second);
     });
     return counts;
   };
-  const ByAccount<UsageCounts> drained{drain(accounts_.buckets, "bucket "),
-                                       drain(accounts_.users, "user ")};
-  door_.set_tenants(tenants.size());
-  share_.adjust(now, tenants, node_.add_window(loop_, now, drained, share_.report(tenants)));
+  node_.add_window(now, {drain(accounts_.buckets), drain(accounts_.users)});
+  door_.set_tenants(tenants);
 }
 
 }  // namespace ouro::api

@@ -4,9 +4,9 @@
 #include "api/usage/account.hpp"
 #include "api/usage/node_usage.hpp"
 #include "kv/flow/door.hpp"
-#include "kv/flow/fair_share.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/http.hpp"
+#include "runtime/loop_queue.hpp"
 
 #include <cstddef>
 #include <functional>
@@ -29,8 +29,8 @@ class Meter {
   /// Of each kind. Names beyond it share other_accounts until some fall idle.
   static constexpr std::size_t accounts_max = 4096;
 
-  Meter(NodeUsage& node, std::size_t loop, kv::Door& door, const Clock& clock)
-      : node_(node), loop_(loop), door_(door), clock_(clock) {}
+  Meter(NodeUsage& node, LoopQueue& queue, kv::Door& door, const Clock& clock)
+      : node_(node), queue_(queue), door_(door), clock_(clock) {}
 
   /// Chooses the accounts of an authenticated request; see accounts_of(). `principal` may be null.
   void open(const HttpHead& head, const Match& match, const security::Principal* principal);
@@ -42,8 +42,9 @@ class Meter {
   /// An invalid name gives other_accounts. The reference is valid until the next tick().
   const std::shared_ptr<Account>& bucket(std::string_view name);
 
-  /// The loop ran a timer `late` after it was due. Call it several times in a window.
-  void tick(Instant now, Duration late);
+  /// Passes the counts on to the node. Call it several times a second.
+  void tick(Instant now);
+  LoopQueue& queue() { return queue_; }
 
  private:
   using Accounts = std::map<std::string, std::shared_ptr<Account>, std::less<>>;
@@ -53,11 +54,10 @@ class Meter {
   void set_user(RequestAccounts& accounts, const security::Principal* principal, bool limited);
 
   NodeUsage& node_;
-  const std::size_t loop_;
+  LoopQueue& queue_;
   kv::Door& door_;
   const Clock& clock_;
   ByAccount<Accounts> accounts_;
-  kv::FairShare share_;
   Instant window_began_{};
 };
 

@@ -1,7 +1,5 @@
 #include "api/http/metered_stream.hpp"
 
-#include "api/http/guard.hpp"
-#include "api/http/turns.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -20,7 +18,7 @@ class MeteredStream final : public HttpBodySource {
 
   Task<Result<SharedBytes>> next() override {
     if (unsent_.empty()) {
-      if (std::exchange(begun_, true)) co_await take_turn();
+      if (accounts_.tenant) current_work_class = accounts_.tenant->work_class;
       if (client_gone_) co_return SharedBytes();
       Result<SharedBytes> piece = co_await source_->next();
       if (!piece || piece->empty()) co_return piece;
@@ -45,15 +43,6 @@ class MeteredStream final : public HttpBodySource {
   }
 
  private:
-  Task<void> take_turn() {
-    if (accounts_.tenant && accounts_.tenant->tenant.is_paced())
-      co_await wait_until(accounts_.tenant->tenant.reserve_turn(clock_.now(), Guard::outside));
-    if (accounts_.tenant && accounts_.tenant->tenant.takes_turns())
-      static_cast<void>(
-          co_await await_slice(accounts_.tenant, clock_, clock_.now() + Guard::outside));
-    accounts_.charge_turn();
-  }
-
   Task<void> wait_until(Instant due) {
     if (stopped_ || due <= clock_.now()) co_return;
     if (!timer_) timer_ = clock_.make_timer();
@@ -65,7 +54,6 @@ class MeteredStream final : public HttpBodySource {
   Clock& clock_;
   std::unique_ptr<Timer> timer_;
   SharedBytes unsent_;  // the rest of the source's last piece
-  bool begun_ = false;
   bool stopped_ = false;
   bool client_gone_ = false;
 };

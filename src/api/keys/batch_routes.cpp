@@ -9,7 +9,6 @@
 #include "api/http/reservation.hpp"
 #include "api/http/router.hpp"
 #include "api/http/routes.hpp"
-#include "api/http/turns.hpp"
 #include "api/http/value_meta.hpp"
 #include "api/keys/execute.hpp"
 #include "api/keys/from_json.hpp"
@@ -22,7 +21,6 @@
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <map>
 #include <optional>
 #include <span>
@@ -175,23 +173,16 @@ Task<void> carry_out_in_order(Batch& batch, SameKey items) {
   }
 }
 
-Task<void> execute_slice(const Call& call, std::vector<KeyOperation*> writes) {
-  constexpr Duration wait_max = std::chrono::milliseconds(100);
-  Clock& clock = call.services.clock;
-  const RequestAccounts& accounts = *accounts_of(call.request.head);
-  static_cast<void>(co_await await_slice(accounts.tenant, clock, clock.now() + wait_max));
-  co_await execute_together(call, std::move(writes));
-}
-
-/// Moves all but one slice of a heavy tenant's writes into tasks of their own.
+/// On a shared loop, moves all but one slice of the writes into tasks of their own. Smaller slices
+/// delay other tenants less, and cost more. The buckets of a cluster without users have one owner.
 void split_slices(const Call& call, std::vector<KeyOperation*>& writes,
                   std::vector<Task<void>>& tasks) {
-  const RequestAccounts* const accounts = accounts_of(call.request.head);
-  if (accounts == nullptr || !accounts->tenant || !accounts->tenant->tenant.takes_turns()) return;
-  while (writes.size() > kv::slice_operations) {
-    const auto slice = std::span(writes).last(kv::slice_operations);
-    tasks.push_back(execute_slice(call, {slice.begin(), slice.end()}));
-    writes.resize(writes.size() - slice.size());
+  if (!call.services.meter.queue().is_shared()) return;
+  const std::size_t size = call.caller.principal() != nullptr ? 128 : 256;
+  while (writes.size() > size) {
+    const auto slice = std::span(writes).last(size);
+    tasks.push_back(execute_together(call, {slice.begin(), slice.end()}));
+    writes.resize(writes.size() - size);
   }
 }
 
@@ -219,7 +210,7 @@ std::vector<Task<void>> batch_tasks(Batch& batch, std::vector<BatchItem*>& items
   }
   std::vector<Task<void>> tasks;
   if (group.size() > 1) {
-    if (group.size() > kv::slice_operations) split_slices(batch.call, group, tasks);
+    split_slices(batch.call, group, tasks);
     tasks.push_back(execute_together(batch.call, std::move(group)));
     keys = std::move(others);
   }
@@ -280,6 +271,8 @@ Task<HttpResponse> run_batch(Call call) {
   if (!problem && size > kv::batch_size_max) problem = too_large();
   if (!problem) problem = problem_with_keyed_writes(call.services, batch, all_keyed);
   if (problem) co_return problem_response(*problem, call.asked);
+  LoopQueue& queue = call.services.meter.queue();
+  if (!queue.try_inline()) co_await queue.turn();
   admit_operations(call, batch);
   if (!batch.misplaced.empty())
     problem = problem_with_misplaced(batch, *call.services.metadata.view(), all_keyed);
@@ -306,6 +299,7 @@ Task<HttpResponse> run_batch(Call call) {
   std::vector<Task<void>> tasks = batch_tasks(running, admitted);
   const kv::Outcome<void> done = co_await call.services.batcher.run(std::move(tasks));
   if (!done) co_return refuse(call, batch, problem_of(done.error()));
+  if (!queue.try_inline()) co_await queue.turn();
   charge_buckets(call.services.meter, batch);
   HttpResponse response = json_response(call.asked, results_json(batch, call.asked.trace));
   if (running.arrived > 0) memory.hold(response.body.size());  // failures say nothing about sizes

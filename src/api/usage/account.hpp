@@ -1,10 +1,10 @@
 // What requests are charged to: the accounts of their user and their bucket.
 #pragma once
 
-#include "kv/flow/fair_share.hpp"
+#include "base/work_class.hpp"
+#include "kv/flow/door.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/http.hpp"
-#include "runtime/semaphore.hpp"
 #include "security/rate_limiter.hpp"
 
 #include <cstdint>
@@ -34,7 +34,8 @@ struct Usage {
   }
   /// By which the busiest are chosen.
   Number work() const {
-    return requests * static_cast<Number>(kv::operation_work) + received + sent;
+    constexpr Number request_bytes = 4096;
+    return requests * request_bytes + received + sent;
   }
 };
 
@@ -46,9 +47,10 @@ inline bool counts_as_error(unsigned status) {
 /// A user or a bucket on one event loop.
 struct Account {
   std::string name;
+  WorkClass work_class = WorkClass::none;
   Usage<std::uint64_t> usage{};  ///< In the current window.
   kv::Tenant tenant{};
-  LoopSemaphore slice{kv::slice_operations};  ///< The connections bound its waiters.
+  Instant active = Instant::min();  ///< When its latest request as a tenant arrived.
 };
 
 /// The accounts of a connection's current request. The next request usually has the same ones, and
@@ -58,9 +60,7 @@ struct RequestAccounts : HttpHandlerState {
   std::shared_ptr<Account> bucket{};  ///< Null unless the path names a bucket's data.
   std::shared_ptr<Account> tenant{};  ///< Null unless admission control applies.
   std::shared_ptr<security::RateLimiter> byte_limiter{};
-  std::uint64_t byte_work = 1;  ///< The work that a byte of a body counts as.
-  bool open = false;            ///< The response has not been counted yet.
-  bool had_turn = false;        ///< It waited before its body was read, and is admitted twice.
+  bool open = false;  ///< The response has not been counted yet.
 
   void charge_bytes(std::uint64_t received, std::uint64_t sent, const Clock& clock) const {
     if (user) {
@@ -72,13 +72,6 @@ struct RequestAccounts : HttpHandlerState {
       bucket->usage.received += received;
       bucket->usage.sent += sent;
     }
-    if (tenant) tenant->tenant.work += byte_work * (received + sent);
-  }
-  /// A request or a page of a stream begins.
-  void charge_turn() const {
-    if (!tenant) return;
-    ++tenant->tenant.turns;
-    tenant->tenant.work += byte_work * kv::operation_work;
   }
 };
 

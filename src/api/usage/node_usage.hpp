@@ -3,11 +3,8 @@
 
 #include "api/usage/usage_table.hpp"
 #include "cluster/state/quotas.hpp"
-#include "kv/flow/fair_share.hpp"
 
 #include <atomic>
-#include <cstddef>
-#include <map>
 #include <memory>
 #include <mutex>
 
@@ -29,11 +26,7 @@ class NodeUsage {
     std::shared_ptr<const cluster::StoredSizes> all = with_quota;
   };
 
-  /// Takes a loop's window, and returns the load of the cluster.
-  kv::LoadReport add_window(std::size_t loop, Instant now, const ByAccount<UsageCounts>& counts,
-                            kv::LoadReport load);
-  kv::LoadReport own_load() const;
-  void set_peer_load(kv::LoadReport load);
+  void add_window(Instant now, const ByAccount<UsageCounts>& counts);
 
   ByAccount<UsageRates> rates() const;
   ByAccount<UsageCounts> series() const;
@@ -48,8 +41,6 @@ class NodeUsage {
  private:
   mutable std::mutex mutex_;
   ByAccount<UsageTable> tables_;
-  std::map<std::size_t, kv::LoadReport> loops_;
-  kv::LoadReport peers_;
   Sizes sizes_;
 };
 

@@ -18,6 +18,7 @@ class RelayWorld::RelayLoop final : public Loop {
   Clock& clock() override { return direct_.clock(); }
   RelayPeers& peers() override { return peers_; }
   Random& random() override { return direct_.random(); }
+  LoopQueue& queue() override { return direct_.queue(); }
   WorkerRegistry& workers() override { return direct_.workers(); }
 
  private:

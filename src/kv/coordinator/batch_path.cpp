@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 namespace ouro::kv {
@@ -25,6 +26,8 @@ struct BatchPath::Batch {
   Inbox<bool> ended;  // once all have
   std::size_t next = 0;
   std::size_t under_way = 0;
+
+  bool is_ready() const { return next < operations.size() && under_way < workers_of_one; }
 };
 
 Task<Outcome<void>> BatchPath::run(std::vector<Task<void>> operations) {
@@ -40,7 +43,7 @@ Task<Outcome<void>> BatchPath::run(std::vector<Task<void>> operations) {
     co_return local_failure(
         {ErrorCode::busy, "too many batches are in progress on this node: try again later"});
   const auto batch = std::make_shared<Batch>(std::move(operations), Inbox<bool>(clock_));
-  open_.push_back(batch);
+  ready_.push(current_work_class, WorkStage::begun, batch);
   for (std::size_t i = 0; i < std::min(count, workers_of_one) && workers_ < workers_max; ++i) {
     ++workers_;
     nursery_.spawn(work());
@@ -52,28 +55,23 @@ Task<Outcome<void>> BatchPath::run(std::vector<Task<void>> operations) {
   co_return Outcome<void>();
 }
 
-// Serves all batches in turn, so that a small one does not wait for a large one.
 Task<void> BatchPath::work() {
-  while (const std::shared_ptr<Batch> batch = next_batch()) {
+  while (!ready_.empty()) {
+    std::shared_ptr<Batch> batch;
+    WorkClass of{};
+    std::tie(of, batch) = ready_.pop();
+    ready_.charge(of, Duration(1));
     Task<void> operation = std::move(batch->operations[batch->next++]);
     ++batch->under_way;
+    if (batch->is_ready()) ready_.push(of, WorkStage::begun, batch);
+    current_work_class = of;
+    if (!queue_.try_inline()) co_await queue_.turn();
     co_await std::move(operation);
-    --batch->under_way;
+    if (batch->under_way-- == workers_of_one && batch->is_ready())
+      ready_.push(of, WorkStage::begun, batch);
     if (batch->next == batch->operations.size() && batch->under_way == 0) batch->ended.send(true);
   }
   --workers_;
-}
-
-/// One that has operations left, and not too many under way; null if there is none.
-std::shared_ptr<BatchPath::Batch> BatchPath::next_batch() {
-  std::erase_if(open_, [](const auto& batch) { return batch->next == batch->operations.size(); });
-  for (std::size_t i = 0; i < open_.size(); ++i) {
-    std::shared_ptr<Batch> batch = std::move(open_.front());
-    open_.pop_front();
-    open_.push_back(batch);
-    if (batch->under_way < workers_of_one) return batch;
-  }
-  return nullptr;
 }
 
 }  // namespace ouro::kv

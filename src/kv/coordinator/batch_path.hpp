@@ -1,13 +1,14 @@
 // The operations of batches have a share of a node's work, and no more.
 #pragma once
 
+#include "base/fair_queue.hpp"
 #include "kv/model/batcher.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/loop_queue.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/semaphore.hpp"
 
 #include <cstddef>
-#include <deque>
 #include <memory>
 
 namespace ouro::kv {
@@ -17,8 +18,8 @@ namespace ouro::kv {
 /// before the nursery is closed.
 class BatchPath final : public Batcher {
  public:
-  BatchPath(Clock& clock, Nursery& nursery)
-      : clock_(clock), nursery_(nursery), operations_(admitted_max, waiting_max) {}
+  BatchPath(Clock& clock, Nursery& nursery, LoopQueue& queue)
+      : clock_(clock), nursery_(nursery), queue_(queue), operations_(admitted_max, waiting_max) {}
 
   Task<Outcome<void>> run(std::vector<Task<void>> operations) override;
 
@@ -28,13 +29,13 @@ class BatchPath final : public Batcher {
 
   struct Batch;
   Task<void> work();
-  std::shared_ptr<Batch> next_batch();
 
   Clock& clock_;
   Nursery& nursery_;
+  LoopQueue& queue_;
   LoopSemaphore operations_;
   std::size_t workers_ = 0;
-  std::deque<std::shared_ptr<Batch>> open_;  // with operations that were not begun
+  FairQueue<std::shared_ptr<Batch>> ready_{Duration()};  // that may begin another operation
 };
 
 }  // namespace ouro::kv

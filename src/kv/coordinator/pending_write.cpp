@@ -137,6 +137,7 @@ WritePtr PendingWrite::successor() {
   check(phase != Phase::done && tally.has_value());
   WritePtr next = std::make_shared<PendingWrite>(WriteOrder(order), deadline, from_peer);
   next->slack = slack;
+  next->work_class = work_class;
   next->lookup = lookup;
   next->repeats = repeats;
   next->read_too_few = read_too_few;
@@ -215,7 +216,7 @@ bool may_stand_in(const Placed& placed, NodeId self) {
 NodeId node_of(const Group& group) { return static_cast<NodeId>(group.destination); }
 
 Group group_of_one(const WritePtr& write, NodeId destination) {
-  return {to_integer(destination), write->deadline, 0, {write}};
+  return {to_integer(destination), write->deadline, 0, {write}, {}, write->work_class};
 }
 
 void Grouper::add(WritePtr write, std::uint64_t destination, std::size_t bytes) {
@@ -228,8 +229,10 @@ void Grouper::add(WritePtr write, std::uint64_t destination, std::size_t bytes) 
   const auto last = groups_.rbegin() + searched;
   // Only the newest one, so that writes of one key stay in order.
   const auto found = std::find_if(groups_.rbegin(), last, suits);
-  const bool joins = found != last && has_room(*found, *write, bytes);
+  const bool joins = found != last && has_room(*found, *write, bytes) &&
+                     join_bundle(found->work_class, found->writes.size(), write->work_class);
   Group& group = joins ? *found : groups_.emplace_back(Group{destination, write->deadline, 0, {}});
+  if (!joins) group.work_class = write->work_class;
   group.deadline = std::min(group.deadline, write->deadline);
   group.bytes += bytes;
   group.keys[write->placed.key_hash % group.keys.size()] = true;

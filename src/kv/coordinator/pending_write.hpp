@@ -1,6 +1,7 @@
 // A write on its way through the WritePipeline, and the groups in which it travels.
 #pragma once
 
+#include "base/work_class.hpp"
 #include "kv/coordinator/coordinator_choice.hpp"
 #include "kv/coordinator/write_parts.hpp"
 #include "kv/model/targets.hpp"
@@ -72,6 +73,7 @@ struct PendingWrite {
   Duration slack{};        ///< By how much its group's deadline may be earlier.
   bool from_peer = false;  ///< Forwarded by another node, which chooses the coordinator.
   bool bundled = false;    ///< Forwarded with others, whose reply waits for it.
+  WorkClass work_class = current_work_class;
   Phase phase = Phase::waiting;
   Instant alarm;  ///< When its waiter must look at it next.
 
@@ -131,6 +133,7 @@ struct Group {
   std::size_t bytes = 0;
   std::vector<WritePtr> writes;
   std::bitset<512> keys{};  ///< A filter over the key hashes of the writes.
+  WorkClass work_class = WorkClass::none;
 };
 NodeId node_of(const Group& group);
 Group group_of_one(const WritePtr& write, NodeId destination);

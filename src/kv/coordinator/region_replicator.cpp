@@ -126,6 +126,7 @@ void RegionReplicator::flush(const Nursery::Ticket& work) {
 }
 
 void RegionReplicator::send(Group group, bool awaited, const Nursery::Ticket& work) {
+  const WorkScope scope(group.work_class);
   const NodeId relay = node_of(group);
   const PendingWrite& first = *group.writes.front();
   const RegionId region = first.placed.view->region_of(relay);

@@ -37,10 +37,12 @@ void ReplicaFetcher::start(NodeId node, Fetch&& fetch, OpenSpan span) {
   if (span || fetch.order.kept || !with_.metadata.view()->supports(Feature::bundled_fetches))
     return send_singly(node, std::move(fetch), std::move(span), with_.nursery.ticket());
   constexpr std::size_t usual_count = 8;
-  std::vector<Fetch>& queued = queued_[node];
-  queued.reserve(usual_count);
-  queued.push_back(std::move(fetch));
-  if (queued.size() == bundle_fetches_max)
+  Bundle& queued = queued_[node];
+  while (!join_bundle(queued.work_class, queued.fetches.size(), fetch.work_class))
+    send(node, std::exchange(queued, {}), OpenSpan(), with_.nursery.ticket());
+  queued.fetches.reserve(usual_count);
+  queued.fetches.push_back(std::move(fetch));
+  if (queued.fetches.size() == bundle_fetches_max)
     send(node, std::exchange(queued, {}), OpenSpan(), with_.nursery.ticket());
   else if (!std::exchange(flush_scheduled_, true))
     flush_timer_->call_soon([this] { flush(); });
@@ -50,19 +52,20 @@ void ReplicaFetcher::flush() {
   flush_scheduled_ = false;
   const Nursery::Ticket work = with_.nursery.ticket();
   for (auto& [node, queued] : queued_)
-    if (!queued.empty()) send(node, std::exchange(queued, {}), OpenSpan(), work);
+    if (!queued.fetches.empty()) send(node, std::exchange(queued, {}), OpenSpan(), work);
 }
 
 void ReplicaFetcher::send_singly(NodeId node, Fetch fetch, OpenSpan span,
                                  const Nursery::Ticket& work) {
-  std::vector<Fetch> one;
-  one.push_back(std::move(fetch));
+  Bundle one{{}, fetch.work_class};
+  one.fetches.push_back(std::move(fetch));
   send(node, std::move(one), std::move(span), work);
 }
 
-void ReplicaFetcher::send(NodeId node, std::vector<Fetch> fetches, OpenSpan span,
-                          const Nursery::Ticket& work) {
+void ReplicaFetcher::send(NodeId node, Bundle bundle, OpenSpan span, const Nursery::Ticket& work) {
   if (!work) return;  // the node shuts down
+  const WorkScope scope(bundle.work_class);
+  std::vector<Fetch>& fetches = bundle.fetches;
   Packer packer = Packer::of_requests(BundleKind::fetches, fetches.size());
   for (const Fetch& fetch : fetches) {
     Message request = encode(fetch.order);

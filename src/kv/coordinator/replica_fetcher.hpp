@@ -1,6 +1,7 @@
 // Sends fetches to other replicas, several in one message where possible.
 #pragma once
 
+#include "base/work_class.hpp"
 #include "kv/replica/part.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/inbox.hpp"
@@ -41,6 +42,7 @@ class ReplicaFetcher {
     std::shared_ptr<ReadInbox> inbox;  ///< Receives exactly one FetchResult.
     Instant began;
     std::size_t tag = 0;  ///< Tells apart fetches that share an inbox.
+    WorkClass work_class = current_work_class;
   };
   /// Only reads count in the latency of GETs.
   enum class Purpose : std::uint8_t { read, lookup };
@@ -56,14 +58,18 @@ class ReplicaFetcher {
 
  private:
   struct Call;
+  struct Bundle {
+    std::vector<Fetch> fetches;
+    WorkClass work_class = WorkClass::none;
+  };
   void flush();
-  void send(NodeId node, std::vector<Fetch> fetches, OpenSpan span, const Nursery::Ticket& work);
+  void send(NodeId node, Bundle bundle, OpenSpan span, const Nursery::Ticket& work);
   void send_singly(NodeId node, Fetch fetch, OpenSpan span, const Nursery::Ticket& work);
   void on_reply(Call& call, const Result<Message>& reply);
 
   Collaborators with_;
   Purpose purpose_;
-  std::map<NodeId, std::vector<Fetch>> queued_;  // one entry for each member at most
+  std::map<NodeId, Bundle> queued_;  // one entry for each member at most
   std::unique_ptr<Timer> flush_timer_;
   bool flush_scheduled_ = false;
 };

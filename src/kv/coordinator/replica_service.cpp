@@ -7,6 +7,7 @@
 #include "kv/replica/replica_read.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
+#include "runtime/loop_queue.hpp"
 #include "runtime/not_served.hpp"
 
 #include <algorithm>
@@ -71,6 +72,7 @@ struct ReplicaService::Frames {
   std::vector<HomeFrames> homes;
   std::size_t open_homes = 0;
   std::vector<FrameResult> results;
+  WorkTracker::Token applying;
   std::shared_ptr<writing::RelayedBatch> relayed;  ///< Null unless they came from another region.
 };
 
@@ -240,6 +242,7 @@ void ReplicaService::place_next(Frames& frames, const Result<ArcId>& arc) {
 void ReplicaService::apply(const std::shared_ptr<Frames>& frames) {
   frames->open_homes = frames->homes.size();
   if (frames->homes.empty()) return reply(*frames);
+  frames->applying = with_.loop.queue().tracker().token();
   if (frames->relayed) relay_.flush(frames->work);
   for (HomeFrames& home : frames->homes)
     with_.homes.start_frames(std::move(home.frames), home.durability, frames->work,
@@ -251,6 +254,7 @@ void ReplicaService::apply(const std::shared_ptr<Frames>& frames) {
 }
 
 void ReplicaService::on_applied(const std::shared_ptr<Frames>& frames) {
+  frames->applying.reset();
   if (frames->relayed && frames->relayed->wants_votes)
     frames->work.spawn(reply_with_votes(frames));
   else

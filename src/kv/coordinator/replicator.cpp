@@ -31,6 +31,7 @@ void Replicator::flush(const Nursery::Ticket& work) {
 }
 
 void Replicator::send(Group group, const Nursery::Ticket& work) {
+  const WorkScope scope(group.work_class);
   const NodeId replica = node_of(group);
   if (!with_.loop.peers().reachable(replica) || with_.watch.mute(replica)) {
     const Error away{ErrorCode::unreachable, "the node cannot be reached"};

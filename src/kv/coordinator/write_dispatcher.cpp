@@ -1,6 +1,7 @@
 #include "kv/coordinator/write_dispatcher.hpp"
 
 #include "runtime/coroutine.hpp"
+#include "runtime/loop_queue.hpp"
 
 #include <map>
 
@@ -70,7 +71,14 @@ void WriteDispatcher::start_on(std::size_t loop, std::vector<writing::WritePtr> 
   WriteDispatcher& home = *loops_[loop];
   home.mailbox_.post([&home, alive = std::weak_ptr(home.alive_), writes = std::move(writes),
                       send_back = std::move(send_back)]() mutable {
-    if (!alive.expired()) home.pipeline_.start(std::move(writes), std::move(send_back));
+    if (alive.expired()) return;
+    const WorkScope scope(writes.front()->work_class);
+    LoopQueue& queue = home.with_.loop.queue();
+    if (queue.try_inline(writes.size() == 1 ? StepSize::small : StepSize::large))
+      return home.pipeline_.start(std::move(writes), std::move(send_back));
+    queue.push([&home, alive, queued = std::move(writes), back = std::move(send_back)]() mutable {
+      if (!alive.expired()) home.pipeline_.start(std::move(queued), std::move(back));
+    });
   });
 }
 

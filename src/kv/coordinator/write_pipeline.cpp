@@ -94,6 +94,20 @@ bool requests_mark(const cluster::Metadata& metadata, const WriteOrder& order,
   return true;
 }
 
+/// Whether the write may still take effect, although `view` would not admit it.
+bool has_passed_fence(const writing::PendingWrite& write, const cluster::View& view) {
+  const auto rejects = [&name = write.order.name](const cluster::View& at) {
+    return at.strong(name.bucket) != nullptr || !cluster::takes_values(at.bucket(name.bucket)) ||
+           check_restore(at, name).has_value();
+  };
+  if (write.phase == writing::Phase::done || !write.placed.view || !rejects(view)) return false;
+  if (write.phase == writing::Phase::waiting && write.tally) return false;  // see renew()
+  // Only a write's origin checks the locks of restores.
+  return !rejects(*write.placed.view) ||
+         (write.phase == writing::Phase::committing && !write.order.terms.restoring &&
+          check_restore(view, write.order.name));
+}
+
 /// Those of the node's own region that have not responded.
 NodeList local_replicas(const writing::PendingWrite& write, NodeId self) {
   const cluster::View& view = *write.placed.view;
@@ -168,6 +182,15 @@ void WritePipeline::start(std::vector<WritePtr> writes, Done done) {
   }
 }
 
+bool WritePipeline::has_fenced_writes() const {
+  const std::shared_ptr<const cluster::View> view = with_.metadata.view();
+  return std::ranges::any_of(requests_, [&view](const std::unique_ptr<Request>& request) {
+    return std::ranges::any_of(request->writes, [&view](const WritePtr& write) {
+      return has_passed_fence(*write, *view);
+    });
+  });
+}
+
 void WritePipeline::watch(Request& request) {
   request.timer->call_at(request.waiter.until, [this, &request] { on_timer(request); });
 }
@@ -220,6 +243,7 @@ void WritePipeline::flush() {
   const bool in_doubt = !local_.empty() && with_.clocks.in_doubt();
   std::vector<WritePtr> unprepared;
   for (WritePtr& write : local_) {
+    const WorkScope scope(write->work_class);
     const bool usual = !in_doubt && write->placed.replicas.contains(with_.self);
     if (usual && !reads_first(write->lookup) && !looks_first(*write))
       queue_commit(std::move(write));
@@ -420,6 +444,7 @@ void WritePipeline::fail(const WritePtr& write, const Failure& failure) {
 }
 
 void WritePipeline::forward(writing::Group group, const Nursery::Ticket& work) {
+  const WorkScope scope(group.work_class);
   OpenSpan span = tracer_.begin(group.writes.front()->order.trace, "forward", SpanKind::client);
   Packer packer = Packer::of_requests(BundleKind::together, group.writes.size());
   const WallTime not_after = with_.clocks.span().by(group.deadline).earliest;
@@ -495,6 +520,7 @@ void WritePipeline::on_verdict(const WritePtr& write, writing::DigestLookup::Ver
 }
 
 Task<void> WritePipeline::prepare(WritePtr write, Lookup lookup, FirstFetch first) {
+  current_work_class = write->work_class;
   if (write->bundled)
     write->enter(writing::Phase::waiting, with_.loop.clock().now() + bundled_prepare_timeout);
   const Placed placed = write->placed;
@@ -542,6 +568,7 @@ void WritePipeline::queue_commit(WritePtr write) {
 }
 
 void WritePipeline::commit(writing::Group group, const Nursery::Ticket& work) {
+  const WorkScope scope(group.work_class);
   const Instant now = with_.loop.clock().now();
   const TimeSpan time = with_.clocks.span();
   std::vector<LocalWrite> locals;

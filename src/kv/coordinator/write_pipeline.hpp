@@ -44,6 +44,8 @@ class WritePipeline {
   /// never inside this call. Writes of another home loop cost a hop for each stage: see
   /// WriteDispatcher.
   void start(std::vector<writing::WritePtr> writes, Done done);
+  /// Whether writes are in progress whose keys were locked or closed after they were planned.
+  bool has_fenced_writes() const;
 
  private:
   using WritePtr = writing::WritePtr;

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "base/counters.hpp"
-#include "kv/flow/fair_share.hpp"
 #include "runtime/clock.hpp"
 
 #include <algorithm>
@@ -10,6 +9,11 @@
 #include <cstddef>
 
 namespace ouro::kv {
+
+/// A user, or a bucket for requests without one, on one event loop.
+struct Tenant {
+  std::size_t inside = 0;  ///< Requests in progress.
+};
 
 /// Counts the requests inside and learns how many there may be. Pure; for one event loop. (Their
 /// bodies' memory is bounded where they are read, in net/.)

@@ -22,6 +22,8 @@ Task<void> ForegroundGovernor::admit(std::size_t bytes) {
   pace_.set_wall(clock_.now(), clock_.wall());
   // Also where there is nothing to wait for: others on the loop get their turn in between.
   co_await sleep_until(clock_, pace_.admit(clock_.now(), bytes));
+  current_work_class = WorkClass::background;
+  if (queue_ != nullptr && !queue_->try_inline()) co_await queue_->turn();
 }
 
 Task<void> ForegroundGovernor::admit_scan(std::size_t bytes, Instant latest) {

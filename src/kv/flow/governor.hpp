@@ -3,6 +3,7 @@
 
 #include "kv/flow/pace.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/loop_queue.hpp"
 #include "runtime/task.hpp"
 
 #include <cstddef>
@@ -11,7 +12,7 @@
 namespace ouro::kv {
 
 /// Asked by every piece of work that nobody waits for: hints, anti-entropy, transfers, scrubbing.
-/// They share what it gives, with scans too. For use on one loop.
+/// They share what it gives. For use on one loop.
 class Governor {
  public:
   virtual ~Governor() = default;
@@ -38,10 +39,12 @@ class RateLimiter final : public Governor {
   Instant free_at_{};
 };
 
-/// As fast as client latency allows (kv/flow/pace.hpp). Borrows the clock.
+/// As fast as client latency allows (kv/flow/pace.hpp). Its caller continues as a step of
+/// the class `background`. Borrows the clock and the queue.
 class ForegroundGovernor final : public Governor {
  public:
-  ForegroundGovernor(Clock& clock, Pace::Limits limits) : clock_(clock), pace_(limits) {}
+  ForegroundGovernor(Clock& clock, Pace::Limits limits, LoopQueue* queue = nullptr)
+      : clock_(clock), pace_(limits), queue_(queue) {}
   Task<void> admit(std::size_t bytes) override;
   /// A scan has read so much, and goes on when this completes: see Pace::admit_scan().
   Task<void> admit_scan(std::size_t bytes, Instant latest);
@@ -60,6 +63,7 @@ class ForegroundGovernor final : public Governor {
  private:
   Clock& clock_;
   Pace pace_;
+  LoopQueue* queue_;
 };
 
 }  // namespace ouro::kv

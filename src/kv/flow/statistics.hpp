@@ -140,6 +140,7 @@ struct Statistics {
   By<Refusal, Counter> refusals;
   Counter stale_epochs;  ///< Requests carried out again, for the cluster had changed under them.
   Histogram loop_lag;    ///< How late the loop was for what it does every second.
+  Histogram loop_queue_wait;  ///< Of the steps that waited in the LoopQueue.
 };
 
 }  // namespace ouro::kv

@@ -77,6 +77,8 @@ void for_each_statistic(Visit&& visit) {
   visit("stale_epochs", "Operations restarted because the cluster epoch changed.",
         &S::stale_epochs);
   visit("event_loop_lag_seconds", "Scheduling delay of the event loops.", &S::loop_lag);
+  visit("loop_queue_wait_seconds", "Waits of queued steps for their turn on an event loop.",
+        &S::loop_queue_wait);
 }
 
 }  // namespace ouro::kv

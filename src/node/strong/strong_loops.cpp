@@ -101,6 +101,10 @@ void StrongLoops::set_sync_latency(std::size_t loop, Histogram& histogram) {
   hosts_.at(loop)->set_sync_latency(histogram);
 }
 
+std::vector<WorkTracker::Mark> StrongLoops::fenced_writes(std::size_t loop) {
+  return hosts_.at(loop)->fenced_writes();
+}
+
 void StrongLoops::set_interceptor(std::size_t loop, strong::WriteInterceptor& interceptor) {
   loops_.at(loop)->service->set_interceptor(interceptor);
 }

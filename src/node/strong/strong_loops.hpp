@@ -1,6 +1,7 @@
 // What each data loop has for strong buckets.
 #pragma once
 
+#include "base/work_tracker.hpp"
 #include "engine/maintenance.hpp"
 #include "runtime/peers.hpp"
 #include "runtime/world.hpp"
@@ -66,6 +67,8 @@ class StrongLoops {
   void set_governor(std::size_t loop, kv::ForegroundGovernor& governor);
   /// Likewise. The histogram receives the time of each durable write of that loop's Raft logs.
   void set_sync_latency(std::size_t loop, Histogram& histogram);
+  /// See strong::Host. Call it on that loop.
+  std::vector<WorkTracker::Mark> fenced_writes(std::size_t loop);
   /// Likewise. See strong::LoopService.
   void set_interceptor(std::size_t loop, strong::WriteInterceptor& interceptor);
 

@@ -23,8 +23,8 @@ constexpr Duration strong_look_interval = std::chrono::milliseconds(500);
 constexpr Duration catch_up_poll = std::chrono::milliseconds(100);
 constexpr Duration strong_metadata_time = std::chrono::seconds(2);
 constexpr Duration strong_hand_over_time = std::chrono::milliseconds(1500);
-/// Lets a write that has passed its check of the view reach the engine's queue.
-constexpr Duration accepted_write_time = std::chrono::milliseconds(50);
+/// The default timeout of the writes that it waits for.
+constexpr Duration write_drain_time = std::chrono::seconds(5);
 /// More eras than a cluster is expected to issue between a backup and its restore.
 constexpr cluster::Era eras_after_backup = 1024;
 
@@ -303,8 +303,15 @@ Task<Status> StrongSupervisor::quiesce() {
   wake();
   if (!started_ || rolled_back_ || trust_.doubt != DiskDoubt::none)
     co_return Error{ErrorCode::busy, "it is recovering from a restore or a repair"};
-  Clock& clock = parts_.world.control().clock();
-  co_await sleep_until(clock, clock.now() + accepted_write_time);
+  const Instant deadline = parts_.world.control().clock().now() + write_drain_time;
+  // Twice, because a queued step may begin a write on any loop.
+  for (std::size_t i = 0; i < 2 * parts_.world.loop_count(); ++i) {
+    const std::size_t loop = i % parts_.world.loop_count();
+    auto waiting =
+        on_executor(parts_.world.loop(loop).executor(), parts_.drain_writes(loop, deadline));
+    const bool drained = co_await std::move(waiting);
+    if (!drained) co_return Error{ErrorCode::busy, "it has writes in progress"};
+  }
   // Commits become visible in order. No hint has a key of one byte.
   auto work = [&data = *parts_.storage.data]() -> Status {
     engine::Batch batch;

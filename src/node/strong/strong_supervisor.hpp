@@ -36,6 +36,7 @@ class StrongSupervisor {
     NodeId self;
     ClockMonitor& time;
     std::function<void(engine::Db&)> opened;  ///< Called once, when the database is open.
+    std::function<Task<bool>(std::size_t loop, Instant deadline)> drain_writes;
   };
   explicit StrongSupervisor(Parts parts);
 

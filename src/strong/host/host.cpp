@@ -2,12 +2,14 @@
 
 #include "base/check.hpp"
 #include "base/feature.hpp"
+#include "cluster/state/names.hpp"
 #include "engine/maintenance.hpp"
 #include "engine/reserve.hpp"
 #include "runtime/on_lane.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 #include "strong/host/leader_calls.hpp"
+#include "strong/host/leader_term.hpp"
 #include "strong/host/log_stream.hpp"
 #include "strong/host/shard_links.hpp"
 #include "strong/host/shard_sizes.hpp"
@@ -297,6 +299,19 @@ void Host::deliver(NodeId from, PacketBundle bundle) {
 
 Task<ShardReply> Host::call(NodeId leader, ShardCall request, Instant deadline) {
   return calls_->call(leader, std::move(request), deadline);
+}
+
+std::vector<WorkTracker::Mark> Host::fenced_writes() {
+  replicas_.refresh();
+  std::vector<WorkTracker::Mark> marks;
+  for (const auto& [id, replica] : replicas_.running()) {
+    const Assignment& bucket = replica->assignment();
+    const bool open = cluster::takes_values(*bucket.properties) &&
+                      bucket.view->restore_locks(*bucket.name).empty();
+    if (LeaderTerm* const term = replica->serving_term(); term != nullptr && !open)
+      marks.push_back(term->writers().mark());
+  }
+  return marks;
 }
 
 Task<ShardReply> Host::receive(NodeId from, StreamChunk chunk) {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "base/published.hpp"
+#include "base/work_tracker.hpp"
 #include "strong/host/replica_set.hpp"
 #include "strong/host/shard_wire.hpp"
 
@@ -50,6 +51,8 @@ class Host {
   Task<ShardReply> receive(MissedEntries entries);
   Task<ShardReply> read_row(RowRequest request);
   Task<std::vector<ReplicaSurvey>> survey(Era bucket);
+  /// Gives the leaders the latest view. Marks their begun writes in locked or closed buckets.
+  std::vector<WorkTracker::Mark> fenced_writes();
 
   /// Any thread. The leader that this node's replica follows; 0 if it has none.
   NodeId known_leader(ShardId id) const;

@@ -31,6 +31,7 @@ struct LeaderCalls::Call {
   std::unique_ptr<Timer> timer{};  // null once nobody waits
   std::optional<Instant> started{};
   RequestClass kind = RequestClass::other;
+  WorkTracker::Token writing{};
   std::optional<ShardReply> reply{};
 
   void finish(ShardReply result) {
@@ -153,8 +154,10 @@ void LeaderCalls::start(const std::shared_ptr<Call>& call) {
                          replica != nullptr ? replica->leader() : raft::no_node});
   ++host_.counters.requests;
   const std::size_t bytes = call->request.size(), before = unproposed_;
+  WorkTracker::Token writing = term->writers().token();
   call->kind =
       term->machine().serve(std::exchange(call->request, {}), call->deadline, Responder(call));
+  if (call->kind == RequestClass::write) call->writing = std::move(writing);
   if (call->flow.large && call->kind != RequestClass::read && unproposed_ == before)
     unlogged_.push_back({call, bytes});
 }

@@ -1,6 +1,7 @@
 // One term in which this node leads a shard: the Leadership that its machine runs on.
 #pragma once
 
+#include "base/work_tracker.hpp"
 #include "raft/core.hpp"
 #include "strong/host/host_context.hpp"
 #include "strong/machine.hpp"
@@ -27,6 +28,8 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   /// Stops and destroys it.
   void stop();
   ShardMachine& machine() { return *machine_; }
+  /// Tracks the calls of transactions that write.
+  WorkTracker& writers() { return writers_; }
 
   /// Gives `core`, which leads in this term, the waiting writes and the waiting ReadIndex.
   void propose(raft::Core& core);
@@ -117,6 +120,7 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   std::uint64_t next_job_ = 0;
   Instant next_era_request_ = Instant::min();
   Instant next_split_report_ = Instant::min();
+  WorkTracker writers_;
   bool stopped_ = false;
   std::unique_ptr<ShardMachine> machine_;  // last: it refers to this object
 };

@@ -1,5 +1,6 @@
 #include "strong/routing/shard_endpoint.hpp"
 
+#include "runtime/loop_queue.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 
@@ -10,6 +11,11 @@ namespace ouro::strong {
 namespace {
 
 constexpr Duration barrier_poll = std::chrono::milliseconds(5);
+
+Task<ShardReply> serve_in_turn(LoopQueue& queue, StepSize size, Task<ShardReply> serving) {
+  if (!queue.try_inline(size)) co_await queue.turn();
+  co_return co_await std::move(serving);
+}
 
 }  // namespace
 
@@ -81,9 +87,11 @@ void ShardEndpoint::deliver(NodeId from, PacketBundle bundle) {
 
 Task<ShardReply> ShardEndpoint::serve(ShardCall call, Instant deadline) {
   Host& host = host_of(call.id);
+  const StepSize size = step_of(call.request.size());
   Task<ShardReply> serving = host.call(parts_.self, std::move(call), deadline);
   if (&host == parts_.hosts[parts_.index].get()) return serving;
-  return on_executor(host.loop().executor(), std::move(serving));
+  return on_executor(host.loop().executor(),
+                     serve_in_turn(host.loop().queue(), size, std::move(serving)));
 }
 
 Task<ShardReply> ShardEndpoint::ask(NodeId node, Message request, Instant deadline) {

@@ -101,19 +101,4 @@ std::string usage_json(const std::vector<NodeDocument>& traffic, const cluster::
                         {"partial", partial}});
 }
 
-std::string load_report_json(const kv::LoadReport& load) {
-  Json tenants = Json::object();
-  for (const auto& [name, rate] : load.tenants) tenants[name] = rate;
-  return dump_json(Json{{"queued", load.queued}, {"tenants", std::move(tenants)}});
-}
-
-kv::LoadReport parse_load_report(const NodeDocument& node) {
-  const Json document = Json::parse(node.text, nullptr, false);
-  if (!document.is_object() || !document.contains("tenants")) return {};
-  kv::LoadReport load{.queued = rate_in(document.value("queued", Json()))};
-  for (const auto& [name, rate] : document.at("tenants").items())
-    load.tenants[name] = rate_in(rate);
-  return load;
-}
-
 }  // namespace ouro::api

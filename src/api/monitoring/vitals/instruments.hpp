@@ -67,8 +67,7 @@ struct Instruments {
   std::function<strong::Report()> shards = [] { return strong::Report(); };  ///< Any thread.
   const security::AccessControl* access = nullptr;
   NodeUsage* usage = nullptr;
-  const Histogram* read_waits = nullptr;       ///< See ReadPool::waits().
-  std::vector<const Histogram*> loop_waits{};  ///< The waits in the queue of each data loop.
+  const Histogram* read_waits = nullptr;  ///< See ReadPool::waits().
   /// Around this node's broken links. Any thread.
   std::function<std::vector<cluster::Route>()> routes = [] {
     return std::vector<cluster::Route>();

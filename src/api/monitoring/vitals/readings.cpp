@@ -27,6 +27,7 @@ void add(Readings& sum, const kv::Statistics& loop) {
     sum.indeterminate += loop.indeterminate[operation].value();
   }
   sum.loop_lag += loop.loop_lag.counts();
+  sum.loop_wait += loop.loop_queue_wait.counts();
   for (std::size_t i = 0; i < loop.refusals.size; ++i)
     sum.refusals += loop.refusals[static_cast<kv::Refusal>(i)].value();
   sum.scanned_keys += loop.scanned_keys.value();

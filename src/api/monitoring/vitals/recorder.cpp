@@ -84,8 +84,6 @@ Task<void> Recorder::tick() {
   readings_.push_back(take_readings(instruments_.statistics, loop_.clock().now()));
   if (instruments_.read_waits != nullptr)
     readings_.back().read_wait = instruments_.read_waits->counts();
-  for (const Histogram* waits : instruments_.loop_waits)
-    readings_.back().loop_wait += waits->counts();
   if (readings_.size() > window + 1) readings_.pop_front();
   const std::vector<cluster::IncomingArc> incoming =
       co_await instruments_.administration.incoming();

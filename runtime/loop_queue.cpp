@@ -1,0 +1,150 @@
+#include "runtime/loop_queue.hpp"
+
+#include "base/fair_queue.hpp"
+#include "base/histogram.hpp"
+#include "runtime/coroutine.hpp"
+#include "runtime/post.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace ouro {
+namespace {
+
+/// A turn ends with the step that exceeds it. It is also the credit of an idle class.
+constexpr Duration turn_time = std::chrono::microseconds(250);
+/// A step that took longer was probably preempted.
+constexpr Duration step_cost_max = std::chrono::milliseconds(5);
+constexpr Duration step_cost_min = std::chrono::microseconds(1);
+/// For how long a loop counts as shared after a second tenant has used it.
+constexpr Duration sharing_time = std::chrono::seconds(1);
+/// Reading a request, running it and writing its output each take a poll.
+constexpr unsigned polls_between_turns = 4;
+constexpr unsigned inline_steps_per_turn = 32;
+
+}  // namespace
+
+struct LoopQueue::State : std::enable_shared_from_this<State> {
+  struct Step {
+    UniqueFunction<void()> run;
+    Instant queued;
+    WorkTracker::Token token;
+  };
+
+  /// The handler that is posted to the loop. If it is destroyed unrun, so are the steps.
+  class Wakeup {
+   public:
+    explicit Wakeup(State& state) : state_(state.weak_from_this()) {}
+    Wakeup(Wakeup&&) = default;
+    ~Wakeup() {
+      const std::shared_ptr<State> state = state_.lock();
+      while (state && !state->steps.empty()) state->steps.pop();
+    }
+    void operator()() {
+      if (const std::shared_ptr<State> state = std::exchange(state_, {}).lock()) state->wake();
+    }
+
+   private:
+    std::weak_ptr<State> state_;
+  };
+
+  State(asio::any_io_executor of, Clock& with) : executor(std::move(of)), clock(with) {}
+
+  void schedule() {
+    if (!std::exchange(scheduled, true)) post_to(executor, Wakeup(*this));
+  }
+
+  void wake() {
+    if (polls_left > 0) {
+      --polls_left;
+      return post_to(executor, Wakeup(*this));
+    }
+    const Instant now = clock.now();
+    if (std::exchange(tenant_changed, false)) shared_until = now + sharing_time;
+    shared = now < shared_until;
+    inline_steps = 0;
+    const Duration spent = run_turn(now);
+    if (step_time != Duration() && spent != Duration())
+      return timer->call_at(now + spent, Wakeup(*this));
+    scheduled = false;
+    if (steps.empty()) return;
+    polls_left = polls_between_turns;
+    schedule();
+  }
+
+  Duration run_turn(Instant now) {
+    Duration spent{};
+    for (std::size_t left = steps.size(); left > 0 && spent < turn_time; --left) {
+      auto [of, step] = steps.pop();
+      if (options.waits != nullptr) options.waits->record(now - step.queued);
+      if (is_tenant(of)) longest_wait = std::max(longest_wait, now - step.queued);
+      const WorkScope scope(of);
+      step.run();
+      const Instant began = std::exchange(now, clock.now());
+      const Duration cost = step_time + std::clamp(now - began, step_cost_min, step_cost_max);
+      steps.charge(of, cost);
+      spent += shared || !is_tenant(of) ? cost : step_time;  // a tenant alone gets long turns
+    }
+    return spent;
+  }
+
+  const asio::any_io_executor executor;
+  Clock& clock;
+  const std::unique_ptr<Timer> timer = clock.make_timer();
+  Options options;
+  Duration step_time{};
+  FairQueue<Step> steps{turn_time};
+  WorkTracker tracker;
+  Duration longest_wait{};
+  WorkClass last_tenant = WorkClass::none;
+  Instant shared_until = Instant::min();
+  bool tenant_changed = false;  // since the last turn
+  bool shared = false;
+  bool scheduled = false;  // a Wakeup is on its way or running
+  unsigned polls_left = 0;
+  unsigned inline_steps = 0;  // since the last turn
+};
+
+LoopQueue::LoopQueue(const asio::any_io_executor& executor, Clock& clock)
+    : state_(std::make_shared<State>(executor, clock)) {}
+
+bool LoopQueue::try_inline(StepSize size) {
+  State& state = *state_;
+  const WorkClass of = current_work_class;
+  if (of == WorkClass::none || !state.options.fair) return true;
+  if (!is_tenant(of)) return false;
+  if (of != state.last_tenant && std::exchange(state.last_tenant, of) != WorkClass::none)
+    state.shared = state.tenant_changed = true;
+  if (state.step_time != Duration()) return false;
+  if (!state.shared && state.steps.empty()) return true;
+  if (size == StepSize::large || state.inline_steps == inline_steps_per_turn || has_backlog())
+    return false;
+  ++state.inline_steps;
+  state.schedule();
+  return true;
+}
+
+void LoopQueue::push(UniqueFunction<void()> step, WorkStage stage) {
+  state_->steps.push(current_work_class, stage,
+                     {std::move(step), state_->clock.now(), state_->tracker.token()});
+  state_->schedule();
+}
+
+Task<void> LoopQueue::turn(WorkStage stage) {
+  auto enqueue = [this, stage](auto resume) { push(std::move(resume), stage); };
+  return asio::async_initiate<const asio::use_awaitable_t<>, void()>(enqueue, asio::use_awaitable);
+}
+
+bool LoopQueue::is_shared() const { return state_->shared && state_->options.fair; }
+bool LoopQueue::has_backlog() const { return state_->steps.size(current_work_class) > 0; }
+Duration LoopQueue::take_longest_wait() { return std::exchange(state_->longest_wait, {}); }
+WorkTracker& LoopQueue::tracker() { return state_->tracker; }
+void LoopQueue::set_step_time(Duration time) { state_->step_time = time; }
+
+void LoopQueue::configure(Options options) {
+  state_->options = options;
+  state_->steps.set_background_weight(options.background_weight);
+}
+
+}  // namespace ouro

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cerrno>
 #include <chrono>
 #include <system_error>
@@ -13,6 +14,11 @@
 
 namespace ouro::net {
 namespace {
+
+/// What all files of the process may have in the disk's queue: 17 ms of work at 125 MB/s.
+constexpr std::uint64_t writeback_bytes = std::uint64_t{2} << 20;
+constexpr std::uint64_t writeback_piece_min = std::uint64_t{128} << 10;
+std::atomic<int> files_in_writeback = 0;
 
 ErrorCode code_of(int number) {
   switch (number) {
@@ -109,6 +115,7 @@ Result<FileDescriptor> open_file_at(int directory, const char* name, int flags,
 }
 
 PosixWritableFile::~PosixWritableFile() {
+  set_in_writeback(false);
   // Without it whoever reads the file finds zeros behind its content, as after a crash.
   const bool padded = tail_.used() || zeroed_ > size_;
   if (padded && ::ftruncate(file_.get(), static_cast<off_t>(size_)) != 0) return;
@@ -143,14 +150,26 @@ Status PosixWritableFile::write(std::span<const std::string_view> parts) {
   return {};
 }
 
-// It does not wait: a wait would consume a write error, which sync() must report.
+// Files divide the allowance instead of taking turns, so a starved thread holds up no other.
 void PosixWritableFile::start_writeback() {
-  constexpr std::uint64_t step_bytes = std::uint64_t{1} << 20;
-  const std::uint64_t end = size_ - size_ % step_bytes;
-  if (end <= written_back_) return;
-  const std::uint64_t begin = std::exchange(written_back_, end);
-  static_cast<void>(::sync_file_range(file_.get(), static_cast<off_t>(begin),
-                                      static_cast<off_t>(end - begin), SYNC_FILE_RANGE_WRITE));
+  for (;;) {
+    const auto files = static_cast<unsigned>(std::max(files_in_writeback.load(), 2));
+    const std::uint64_t piece =
+        std::max(writeback_bytes / std::bit_ceil(files), writeback_piece_min);
+    if (size_ - written_back_ < piece) return;
+    // The kernel reports a write error only once, to this wait. Some sandboxes cannot wait.
+    if (in_writeback_ && ::sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE) != 0 &&
+        errno != ENOSYS)
+      writeback_error_ = errno;
+    const bool started = ::sync_file_range(file_.get(), static_cast<off_t>(written_back_),
+                                           static_cast<off_t>(piece), SYNC_FILE_RANGE_WRITE) == 0;
+    set_in_writeback(started && !is_log_);
+    written_back_ += piece;
+  }
+}
+
+void PosixWritableFile::set_in_writeback(bool active) {
+  if (std::exchange(in_writeback_, active) != active) files_in_writeback += active ? 1 : -1;
 }
 
 // Every byte is then written twice, which pays only for a steady run of small syncs.
@@ -176,6 +195,7 @@ SyncTotals& sync_totals() {
 }
 
 Status PosixWritableFile::sync() {
+  if (writeback_error_ != 0) return system_error(writeback_error_, "sync", path_);
   unsynced_appends_ = 0;
   zero_ahead();
   const auto began = std::chrono::steady_clock::now();
@@ -185,10 +205,12 @@ Status PosixWritableFile::sync() {
   const auto took = std::chrono::steady_clock::now() - began;
   sync_totals().microseconds += static_cast<std::uint64_t>(took / std::chrono::microseconds(1));
   ++sync_totals().count;
+  set_in_writeback(false);
   return {};
 }
 
 void PosixWritableFile::reserve(std::uint64_t size) {
+  is_log_ = true;
   // Where that is refused (no room, a file system that cannot) appending works or tells why not.
   if (size > size_ && ::fallocate(file_.get(), FALLOC_FL_KEEP_SIZE, static_cast<off_t>(size_),
                                   static_cast<off_t>(size - size_)) == 0)

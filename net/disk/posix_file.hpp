@@ -51,8 +51,8 @@ Result<FileDescriptor> open_file_at(int directory, const char* name, int flags,
 /// changes neither the length of the file nor its extents writes no metadata, which nearly halves
 /// its time.
 ///
-/// A file without such room, such as a table, goes to the disk as it grows. Written all at once by
-/// its final sync, it would delay the syncs of the log for as long as that takes.
+/// A file without such room, such as a table, goes to the disk as it grows, and append() waits for
+/// each piece before it starts the next. A longer queue would delay reads and the syncs of the log.
 class PosixWritableFile final : public WritableFile {
  public:
   PosixWritableFile(std::string path, FileDescriptor file)
@@ -69,6 +69,7 @@ class PosixWritableFile final : public WritableFile {
   Status write(std::span<const std::string_view> parts);
   void zero_ahead();
   void start_writeback();
+  void set_in_writeback(bool active);
 
   const std::string path_;
   const FileDescriptor file_;
@@ -79,6 +80,9 @@ class PosixWritableFile final : public WritableFile {
   std::uint64_t zeroed_ = 0;        // up to here zero_ahead() may have extended the file
   unsigned small_syncs_ = 0;        // in a row
   unsigned unsynced_appends_ = 0;
+  int writeback_error_ = 0;    // an errno that fails every later sync
+  bool in_writeback_ = false;  // a piece may be in the disk's queue
+  bool is_log_ = false;        // reserve() was called, if in vain: appends never wait for the disk
   MappedTail tail_;
 };
 

@@ -2,6 +2,7 @@
 
 #include "base/check.hpp"
 #include "base/coding.hpp"
+#include "engine/borrowed_memory.hpp"
 #include "engine/common/file_names.hpp"
 #include "engine/compaction/garbage.hpp"
 #include "engine/db/db_iterator.hpp"
@@ -106,6 +107,8 @@ void enable_value_files(Db& db, std::optional<std::size_t> threshold) {
 }
 
 void enable_value_dictionaries(Db& db) { dynamic_cast<DbImpl&>(db).enable_value_dictionaries(); }
+
+void borrow_memory(Db& db, std::size_t bytes) { dynamic_cast<DbImpl&>(db).borrow_memory(bytes); }
 
 IndexMemory index_memory(const Db& db) { return dynamic_cast<const DbImpl&>(db).index_memory(); }
 

@@ -97,6 +97,7 @@ class DbImpl final : public Db, public Maintenance {
 
   void manage(MaintenancePolicy policy) override;
   void lend_memory(std::size_t bytes) override { state_.lend_memory(bytes); }
+  void borrow_memory(std::size_t bytes) { state_.borrow_memory(bytes); }
   Health health() const override;
   Status resume() override;
   void stop_resuming() override { errors_.stop_resuming(); }

@@ -60,7 +60,7 @@ void DbState::share_memory(const ReadState& next) {
   std::size_t taken = config_.options.memtable_bytes + pages_->bytes_max() + next.version->memory();
   for (const auto& generation : next.waiting) taken += generation->memtable->bytes();
   taken += lent_memory_.load() + merge_memory_.load() + load_memory_.load();
-  const std::size_t budget = config_.options.memory_bytes;
+  const std::size_t budget = config_.options.memory_bytes + borrowed_memory_.load();
   const std::size_t caches = std::max(budget / least_cache_share, budget - std::min(budget, taken));
   // Every request needs heads, so values get what the table files cannot use, but at least their
   // share.
@@ -77,6 +77,11 @@ void DbState::share_memory(const ReadState& next) {
 
 void DbState::lend_memory(std::size_t bytes) {
   lent_memory_.store(bytes);
+  update([](ReadState&) {});
+}
+
+void DbState::borrow_memory(std::size_t bytes) {
+  borrowed_memory_.store(bytes);
   update([](ReadState&) {});
 }
 

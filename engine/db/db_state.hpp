@@ -37,6 +37,7 @@ class DbState {
   std::shared_ptr<Generation> new_generation(std::uint64_t first_log) const;
   /// See Maintenance::lend_memory().
   void lend_memory(std::size_t bytes);
+  void borrow_memory(std::size_t bytes);
   /// Takes the buffers of the running merge out of the caches' budget; 0 once it has ended.
   void set_merge_memory(std::size_t bytes);
   /// The same for a bulk load. The caches get returned memory with the next update().
@@ -75,6 +76,7 @@ class DbState {
   const std::shared_ptr<SnapshotList> snapshots_ = std::make_shared<SnapshotList>();
   const std::shared_ptr<PagePool> pages_;  // memtables that readers hold outlive the database
   std::atomic<std::size_t> lent_memory_{0};
+  std::atomic<std::size_t> borrowed_memory_{0};
   std::atomic<std::size_t> merge_memory_{0};
   std::atomic<std::size_t> load_memory_{0};
   std::atomic<std::uint64_t> next_file_number_{1};

@@ -142,14 +142,16 @@ void check_replacement(const SetupSigns& signs, Conditions& found) {
 }
 
 /// That of `data`, unless only the database of strong buckets lacks memory. Its figures are scaled
-/// to the node's memory, of which it gets a fixed share.
-engine::IndexMemory scarcest_index_memory(const Storage& storage) {
+/// to the node's memory, of which it gets a share.
+engine::IndexMemory scarcest_index_memory(const Storage& storage, const NodeConfig& config) {
   engine::IndexMemory memory = engine::index_memory(*storage.data);
   const engine::Db* const shards = storage.database("strong");
   if (shards == nullptr || memory.needed_bytes > memory.capacity_bytes) return memory;
   memory = engine::index_memory(*shards);
-  memory.needed_bytes *= strong_engine_divisor;
-  memory.capacity_bytes *= strong_engine_divisor;
+  const StrongMemory share = plan_strong_memory(config.memory_bytes, database_use(storage, config));
+  const std::size_t percent = 100 * config.memory_bytes / share.engine;
+  memory.needed_bytes = memory.needed_bytes * percent / 100;
+  memory.capacity_bytes = memory.capacity_bytes * percent / 100;
   return memory;
 }
 
@@ -193,7 +195,7 @@ std::vector<Condition> standing_conditions(
   Conditions found = setup_conditions({*state, control.self(), config, settings, control.peer_key(),
                                        control.turns_away_members(), std::move(voters)});
   if (std::optional<Condition> low =
-          memory_condition(scarcest_index_memory(storage), config.memory_bytes,
+          memory_condition(scarcest_index_memory(storage, config), config.memory_bytes,
                            supports(state->feature_level, Feature::partitioned_tables)))
     found.push_back(std::move(*low));
   if (const std::optional<Seed>& other = control.monitor().second_cluster())

@@ -5,6 +5,7 @@
 #include "base/lane.hpp"
 #include "base/result.hpp"
 #include "engine/db.hpp"
+#include "node/storage.hpp"
 #include "runtime/world.hpp"
 
 #include <atomic>
@@ -15,15 +16,22 @@
 
 namespace ouro::node {
 
-/// StrongMemory::engine is memory_mib divided by this.
-constexpr std::size_t strong_engine_divisor = 4;
-
 /// The part of memory_mib that strong buckets take from the cache of `data`, once there are any.
 struct StrongMemory {
   std::size_t engine = 0;
   std::size_t logs = 0;  ///< Raft logs, on all loops together.
 };
-StrongMemory plan_strong_memory(std::size_t memory_bytes);
+
+struct DatabaseUse {
+  std::uint64_t data_bytes = 0, strong_bytes = 0;  ///< On disk.
+  std::size_t data_needs = 0;  ///< The memory for the memtables and indexes of `data`.
+};
+/// Does no I/O. Both databases must be open.
+DatabaseUse database_use(const Storage& storage, const NodeConfig& config);
+
+/// Divides the memory by the sizes of the databases. The strong one gets at least a quarter, and
+/// more only while `data` keeps what it needs and its smallest cache.
+StrongMemory plan_strong_memory(std::size_t memory_bytes, const DatabaseUse& use = {});
 
 /// It has neither a directory nor a thread before it is first needed.
 class StrongDatabase {
@@ -42,9 +50,13 @@ class StrongDatabase {
     std::size_t memtable_bytes = 0;
   };
   /// Blocks. If the database is corrupt it is repaired, which keeps the replaced files in lost/.
-  Status open(FileSystem& files, const Options& options);
+  Status open(const Storage& storage, const Options& options);
   /// Null until it is open. Any thread.
   engine::Db* db() const { return open_.load(); }
+
+  /// Applies plan_strong_memory() to both databases. On the control loop, regularly while it is
+  /// open.
+  void share_memory(const Storage& storage, const NodeConfig& config);
 
   /// Destroys what waits for the lanes, and the database.
   void shut();
@@ -55,6 +67,7 @@ class StrongDatabase {
   std::unique_ptr<engine::Db> db_;
   std::unique_ptr<Lane> upkeep_;
   std::atomic<engine::Db*> open_ = nullptr;
+  std::size_t borrowed_ = 0;
 };
 
 }  // namespace ouro::node

@@ -149,6 +149,7 @@ Task<Status> StrongSupervisor::maintain() {
     if (supports(state->feature_level, Feature::value_dictionaries))
       engine::enable_value_dictionaries(*database_.db());
   }
+  database_.share_memory(parts_.storage, parts_.config);
   // First, because a replica that meets unannounced corruption in its log resets itself.
   const Status repaired = co_await repair_files();
   if (!attached_) co_return co_await attach();
@@ -201,10 +202,10 @@ Task<Status> StrongSupervisor::open_database() {
                                         config.memtable_bytes};
   database_.prepare(parts_.world);
   has_directory_ = true;
-  auto work = [&database = database_, &files = *parts_.storage.files, &data = *parts_.storage.data,
-               options, lent = memory.engine + memory.logs] {
-    engine::maintenance(data).lend_memory(lent);
-    return database.open(files, options);
+  auto work = [&database = database_, &storage = parts_.storage, options,
+               lent = memory.engine + memory.logs] {
+    engine::maintenance(*storage.data).lend_memory(lent);
+    return database.open(storage, options);
   };
   auto opening = on_lane<void>(database_.upkeep_lane(), std::move(work));
   const Status opened = co_await std::move(opening);

@@ -219,6 +219,8 @@ enum class Feature : std::uint16_t {
   write_stops,
   /// Backups record their origin and the lineage of buckets, and a follower takes partial bases.
   backup_lineage,
+  /// The planner spaces each node's replicas evenly around the ring.
+  even_spacing,
 };
 
 /// The lowest level at which `feature` may be used.

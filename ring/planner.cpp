@@ -90,8 +90,9 @@ Result<Plan> make_plan(const PlanRequest& request) {
     before.emplace(0, request.owners, std::move(*today));
   }
   std::vector<NodeId> owners;
-  for (const Seat seat : settle(make_problem(before, *members, arcs, request.n), changed))
-    owners.push_back((*members)[seat].id);
+  Problem problem = make_problem(before, *members, arcs, request.n);
+  problem.even_spacing = request.even_spacing;
+  for (const Seat seat : settle(std::move(problem), changed)) owners.push_back((*members)[seat].id);
   const Ideal ideal = ideal_loads(*members, arcs, request.n);
   Plan plan = explain(request, before, Ring(0, owners, *std::move(members)), ideal);
   plan.owners = std::move(owners);

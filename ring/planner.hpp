@@ -6,7 +6,8 @@
 //      the rest),
 //   2. brings every node's replicas next to its ideal (ring/ideal.hpp),
 //   3. moves the fewest replicas,
-//   4. balances the primaries.
+//   4. balances the primaries,
+//   5. on request, spaces each node's replicas evenly around the ring.
 // See docs/internals/ring.md for how it searches and how good it is.
 #pragma once
 
@@ -35,6 +36,8 @@ struct PlanRequest {
   unsigned n = 3;
   /// What each arc weighs on the disk of one replica, in bytes, or empty if nobody knows.
   std::vector<std::uint64_t> arc_bytes{};
+  /// Among the tables that meet the targets, prefers evenly spaced ones. Release 0.6.0 does not.
+  bool even_spacing = false;
 };
 
 constexpr std::size_t member_max = 4096;

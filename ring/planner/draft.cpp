@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace ouro::ring {
@@ -14,6 +15,7 @@ Draft::Draft(const Problem& problem, std::vector<Seat> owners)
       steps_(problem.arcs),
       replicas_(problem.zone_of.size()),
       primaries_(problem.zone_of.size()),
+      skews_(problem.zone_of.size()),
       met_(problem.length),
       seat_stamp_(problem.zone_of.size()),
       zone_stamp_(problem.zones) {
@@ -23,6 +25,7 @@ Draft::Draft(const Problem& problem, std::vector<Seat> owners)
     std::ranges::copy(met_, lists_.begin() + static_cast<std::ptrdiff_t>(arc * problem.length));
     for (const Seat seat : met_) {
       ++replicas_[seat];
+      change_skew(arc, seat, 1);
       moved_ += !on_old_list(arc, seat);
     }
   }
@@ -56,8 +59,14 @@ void Draft::undo() {
     steps_[old_steps_[i].arc] = old_steps_[i].steps;
     std::copy_n(&old_lists_[i * length], length, &lists_[old_steps_[i].arc * length]);
   }
-  for (const Seat seat : gained_) --replicas_[seat];
-  for (const Seat seat : lost_) ++replicas_[seat];
+  for (const auto& [arc, seat] : gained_) {
+    --replicas_[seat];
+    change_skew(arc, seat, -1);
+  }
+  for (const auto& [arc, seat] : lost_) {
+    ++replicas_[seat];
+    change_skew(arc, seat, 1);
+  }
   moved_ = old_moved_;
   goals_cost_ = old_goals_cost_;
 }
@@ -124,13 +133,15 @@ void Draft::relist(std::uint32_t arc) {
   for (const Seat seat : list) {
     if (std::ranges::find(met_, seat) != met_.end()) continue;
     change_replicas(seat, replicas_[seat] - 1);
-    lost_.push_back(seat);
+    change_skew(arc, seat, -1);
+    lost_.push_back({arc, seat});
     moved_ -= !on_old_list(arc, seat);
   }
   for (const Seat seat : met_) {
     if (std::ranges::find(list, seat) != list.end()) continue;
     change_replicas(seat, replicas_[seat] + 1);
-    gained_.push_back(seat);
+    change_skew(arc, seat, 1);
+    gained_.push_back({arc, seat});
     moved_ += !on_old_list(arc, seat);
   }
   std::ranges::copy(met_, list.begin());
@@ -154,6 +165,17 @@ void Draft::change_owner(std::uint32_t arc, Seat owner) {
 void Draft::change_replicas(Seat seat, std::uint32_t to) {
   const Goal& goal = problem_->replicas[seat];
   goals_cost_ += goal.cost(to) - goal.cost(std::exchange(replicas_[seat], to));
+}
+
+void Draft::change_skew(std::uint32_t arc, Seat seat, std::int32_t by) {
+  if (problem_->skew_cost == 0) return;
+  const std::uint32_t leaf = ranges + ((arc * ranges) >> std::countr_zero(problem_->arcs));
+  for (std::uint32_t range = leaf; range > 1; range /= 2) {
+    std::int32_t& skew = skews_[seat][range / 2];
+    const std::int32_t step = range % 2 == 1 ? by : -by;
+    goals_cost_ += problem_->skew_cost * (2 * skew * step + 1);
+    skew += step;
+  }
 }
 
 void Draft::change_primaries(Seat seat, std::uint32_t to) {

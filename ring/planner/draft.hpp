@@ -3,6 +3,7 @@
 
 #include "ring/planner/problem.hpp"
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <span>
@@ -56,6 +57,7 @@ class Draft {
   bool on_old_list(std::uint32_t arc, Seat seat) const noexcept;
   void change_owner(std::uint32_t arc, Seat owner);
   void change_replicas(Seat seat, std::uint32_t to);
+  void change_skew(std::uint32_t arc, Seat seat, std::int32_t by);
   void change_primaries(Seat seat, std::uint32_t to);
 
   const Problem* problem_;
@@ -66,6 +68,10 @@ class Draft {
   std::vector<std::uint32_t> primaries_;
   std::uint32_t moved_ = 0;
   std::int64_t goals_cost_ = 0;
+  // For each seat, a binary heap of the ring, its halves, its quarters and so on: how many more
+  // replicas it has in the second half of that range than in the first. The squares have a price.
+  static constexpr std::uint32_t ranges = 32;
+  std::vector<std::array<std::int32_t, ranges>> skews_;
 
   // Of the walk being made.
   std::vector<Seat> met_;
@@ -84,8 +90,8 @@ class Draft {
   };
   std::vector<OldOwner> old_owners_;
   std::vector<OldSteps> old_steps_;
-  std::vector<Seat> old_lists_;      // problem_->length for each of old_steps_
-  std::vector<Seat> gained_, lost_;  // a replica each
+  std::vector<Seat> old_lists_;          // problem_->length for each of old_steps_
+  std::vector<OldOwner> gained_, lost_;  // a replica each
   std::uint32_t old_moved_ = 0;
   std::int64_t old_goals_cost_ = 0;
 };

@@ -78,6 +78,8 @@ struct Problem {
   /// arc brings to its owner, for it is on so many lists.
   std::size_t coarse = 2;
   std::int64_t move_cost = move_price;
+  bool even_spacing = false;   ///< See PlanRequest.
+  std::int64_t skew_cost = 0;  ///< The price of uneven spacing in this search; see Draft.
 
   std::int64_t coarse_parts() const noexcept {
     return static_cast<std::int64_t>(std::min(length, coarse)) * replica_parts;

@@ -42,6 +42,10 @@ constexpr std::int64_t bargain_work = 8'000'000;
 constexpr int savings = 2;
 constexpr int last_savings = 20;  // where the plan would else miss a bar
 constexpr std::int64_t steps_to_save = 200'000;
+// Prices of uneven spacing. Searches with these come first, and count only if they meet the bars.
+constexpr std::array skew_costs{128, 16};
+constexpr std::uint64_t spaced_attempts = 3;
+constexpr std::array spaced_passes{1, 2};
 // Edges of a network whose flow takes well below a second.
 constexpr std::size_t edges_max = std::size_t{1} << 20;
 
@@ -54,6 +58,18 @@ std::int64_t most(std::int64_t ideal) {
 std::int64_t beyond_a_vnode(Problem problem, const Draft& draft) {
   problem.coarse = problem.length;
   return beyond_bars(problem, draft);
+}
+
+// The variants of `problem` that prefer even spacing, if it is wanted.
+std::vector<Problem> with_spacing(const Problem& problem) {
+  std::vector<Problem> variants;
+  if (!problem.even_spacing) return variants;
+  for (const int cost : skew_costs) {
+    Problem& variant = variants.emplace_back(problem);
+    variant.skew_cost = cost;
+    variant.move_cost = 3 * move_price;  // or the search would pay for spacing with moves
+  }
+  return variants;
 }
 
 /// Less is better.
@@ -144,6 +160,10 @@ class Settling {
   bool look(std::size_t coarse, std::span<const int> lengths) {
     if (!possible(coarse)) return false;
     set_coarse(problem_, coarse);
+    for (const Problem& spaced : with_spacing(problem_)) {
+      Owners found = search(spaced, first_draft(spaced), {spaced_passes, moves_enough(), seed_});
+      if (meets_bars(Draft(problem_, found))) return consider(std::move(found));
+    }
     return consider(search(problem_, first_draft(problem_), {lengths, moves_enough(), seed_++}));
   }
 
@@ -191,10 +211,14 @@ class Settling {
     return false;
   }
 
+  bool meets_bars(const Draft& draft) const {
+    return beyond_bars(problem_, draft) == 0 && draft.moved() <= moves_most();
+  }
+
   // Keeps the better of this table and the best so far.
   bool consider(Owners owners) {
     const Draft draft(problem_, owners);
-    const bool will_do = beyond_bars(problem_, draft) == 0 && draft.moved() <= moves_most();
+    const bool will_do = meets_bars(draft);
     const Rank rank{!will_do, beyond_a_vnode(problem_, draft), draft.moved()};
     if (!best_ || rank < best_rank_) {
       best_ = std::move(owners);
@@ -217,8 +241,14 @@ class Settling {
       goal =
           Goal(ideal, std::max(over, replica_parts / 16), std::max(ideal / 30, 2 * replica_parts));
     }
+    for (const Problem& spaced : with_spacing(problem))
+      if (std::optional<Owners> found = attempt_most_even(spaced, spaced_attempts)) return found;
+    return attempt_most_even(problem, attempts_max);
+  }
+
+  std::optional<Owners> attempt_most_even(const Problem& problem, std::uint64_t attempts) const {
     const Owners start = first_draft(problem);
-    for (std::uint64_t seed = 0; seed < attempts_max; ++seed) {
+    for (std::uint64_t seed = 0; seed < attempts; ++seed) {
       Owners found = attempt(problem, start, seed);
       const Draft draft(problem, found);
       bool within = beyond_bars(problem, draft) == 0 && draft.moved() <= moves_most();

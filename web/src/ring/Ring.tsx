@@ -80,7 +80,7 @@ function Trouble({ states }: { states: ArcState[] }) {
 
 /** A bar inside each arc. The scale is logarithmic and fixed, so that bars grow and shrink with their hints. */
 function HintBars({ hints, inner }: { hints: number[]; inner: number }) {
-  const length = (count: number) => Math.min(14, 2.2 * Math.log2(1 + count));
+  const length = (count: number) => Math.min(16, 1.8 * Math.log2(1 + count));
   const bars = hints.map((count, arc) => (count ? sector(arc / hints.length, (arc + 0.8) / hints.length, inner - length(count), inner) : ''));
   return <path class="p-hints" d={bars.join('')} />;
 }
@@ -88,6 +88,7 @@ function HintBars({ hints, inner }: { hints: number[]; inner: number }) {
 function Hatching({ state }: { state: 'behind' | 'rebuilding' }) {
   return (
     <pattern id={`hatch-${state}`} class={`p-${state}`} width="2.4" height="2.4" patternUnits="userSpaceOnUse" patternTransform="rotate(45)">
+      <rect class="p-dim" width="2.4" height="2.4" />
       <rect width="2.4" height="1.4" />
     </pattern>
   );

@@ -210,7 +210,7 @@ export function Overview() {
     <div class={regions.length > 1 ? 'overview with-regions' : 'overview'}>
       <div class="lead">
         <h1 class={`sentence ${health.status}`} aria-live="polite">
-          {outage || health.sentence} {health.status !== 'healthy' && <a href={worst ? href('nodes', { node: worst.name }) : href('ring', { by: 'state' })}>{worst ? `View ${worst.name}` : 'View arcs'}</a>}
+          {(outage || health.sentence).split(/(?<=\.) /).map((sentence) => <><span>{sentence}</span> </>)}{health.status !== 'healthy' && <a href={worst ? href('nodes', { node: worst.name }) : href('ring', { by: 'state' })}>{worst ? `View ${worst.name}` : 'View arcs'}</a>}
         </h1>
         {outage && outage !== health.sentence && <p class="say"><Sign mood="warning">{health.sentence}</Sign></p>}
         {failed > 0 && <p class="say"><Sign mood="bad">{rate(failed)} requests per second are failing.</Sign></p>}

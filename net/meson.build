@@ -19,6 +19,7 @@ net_units = {
     'peer/peer_transport.cpp',
     'peer/pending_calls.cpp',
     'peer/send_queue.cpp',
+    'os/port_check.cpp',
   ),
   'net_http': files(
     'http/beast_impl.cpp',

@@ -6,6 +6,7 @@
 #include "base/log_value.hpp"
 #include "net/http/http_server.hpp"
 #include "net/io_world.hpp"
+#include "net/os/port_check.hpp"
 #include "net/os/process_resources.hpp"
 #include "net/os/signals.hpp"
 #include "net/os/this_process.hpp"
@@ -385,6 +386,17 @@ void set_master_key_source(const Config& config, node::NodeConfig& told) {
   }
 }
 
+/// A first start bootstraps a cluster before it listens. If it then failed, the corrected command
+/// could no longer join another one.
+Status check_listen_ports(const Config& config) {
+  for (const auto& [flag, port] : {std::pair("--http-port", config.node().http_port),
+                                   std::pair("--peer-port", config.node().peer_port)})
+    if (const Status usable = net::check_port(*config.bind, port); !usable)
+      return Error{ErrorCode::io, usable.error().message + "; choose another port with " + flag +
+                                      ", or check --bind"};
+  return {};
+}
+
 Status serve(const ServeCommand& command, const Config& config, ServiceManager& manager) {
   ProcessBudget budget(config, net::read_cgroup_limits());
   const Result<std::unique_ptr<TlsService>> tls = TlsService::open(config);
@@ -424,6 +436,7 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   Result<std::unique_ptr<node::Node>> node = open_node(world, std::move(told), must_end);
   if (!node && startup.report_failure(node.error())) run_until_signal(world);
   if (!node) return node.error();
+  if (const Status ports = check_listen_ports(config); !ports) leave(ports);
   (*node)->start();
   bool abandoned = false;
   Status outcome;

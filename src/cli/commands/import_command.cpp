@@ -151,6 +151,8 @@ void add_import(CLI::App& app, Chosen& chosen) {
       .add_option("--header-line", options.header_line,
                   "Line number of a table's header; by default it is detected")
       ->check(CLI::Range(1, 1'000'000));
+  command.add_flag("--skip-comments", options.skip_comments,
+                   "Skip the lines below a table's header that begin with #");
   command.add_option("--delimiter", arguments->delimiter,
                      "Column delimiter: a character or tab; by default it is detected");
   command.add_option("--encoding", options.encoding,
@@ -162,7 +164,7 @@ void add_import(CLI::App& app, Chosen& chosen) {
                   "Import DynamoDB JSON into this table; FILE may be an AWS export's folder")
       ->excludes("--format", "--key-field", "--value-field", "--generate-keys", "--records",
                  "--column-type", "--decimal-separator", "--header-line", "--delimiter",
-                 "--encoding", "--utc-offset");
+                 "--encoding", "--utc-offset", "--skip-comments");
   command.add_flag("--dry-run", arguments->dry_run, "Validate the file without importing it");
   add_nodes(command, arguments->reach);
   on_chosen(command, chosen, [arguments] { return run_import(*arguments); });

@@ -89,23 +89,11 @@ std::vector<HeaderCandidate> header_candidates(TextInput& input, bool truncated,
     TextInput rows(source_of(text, 1024), input.line());
     const Result<CsvRow> row = read_csv_row(rows, {delimiter, padded});
     if (!row || !is_header_row(*row, options)) continue;
-    candidates.push_back({*row, {delimiter, padded}, has_typed_columns(*row, options)});
+    candidates.push_back(
+        {*row, {delimiter, padded, options.skip_comments}, has_typed_columns(*row, options)});
     if (options.guesses_header()) compare_with_rows(candidates.back(), rows, truncated);
   }
   return candidates;
-}
-
-/// Consumes a line and returns its start.
-std::string skip_title_line(TextInput& input) {
-  constexpr std::size_t kept_max = 100;
-  std::string start;
-  for (std::optional<char> c = input.peek(); c; c = input.peek()) {
-    input.skip(1);
-    if (*c == '\r' && input.peek() == '\n') input.skip(1);
-    if (*c == '\r' || *c == '\n') break;
-    if (start.size() < kept_max) start += *c;
-  }
-  return start;
 }
 
 /// The header among the lines of `preview`, once for each dialect that it may have. Without a

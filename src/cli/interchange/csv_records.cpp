@@ -32,7 +32,7 @@ class CsvRecordReader final : public RecordReader {
         numbers_(options.decimal_separator) {}
 
   Status read_header() {
-    Result<CsvRow> row = read_csv_row(input_, dialect_);
+    Result<CsvRow> row = read_csv_row(input_, {dialect_.delimiter, dialect_.padded});
     if (!row) return row.error();
     std::set<std::string> seen;
     for (const std::string& cell : row->cells) {
@@ -65,11 +65,16 @@ class CsvRecordReader final : public RecordReader {
         builder_.warn_once(row->line,
                            "this row follows a blank one and is read as a record; if the header is "
                            "here or below, pass --header-line");
-      if (const Status valid = check_row(*row); !valid) return valid.error();
-      Result<std::string> json = options_.stores_whole_records() ? json_of(*row) : std::string();
+      const Status valid = check_row(*row);
+      if (!dialect_.comments && row->cells.front().starts_with(valid ? "# " : "#"))
+        builder_.warn_once(
+            row->line, "this line is read as a record; if it is a comment, pass --skip-comments");
+      if (!valid) return valid.error();
+      Result<std::string> json =
+          options_.stores_whole_records() ? settled_json(*row) : std::string();
       if (!json) return json.error();
-      if (numbers_.has_assumed_point() && !std::exchange(looked_ahead_, true))
-        if (const Status sure = confirm_decimal_point(row->line); !sure) return sure.error();
+      for (std::size_t i = 0; !json->empty() && i < std::min(row->cells.size(), names_.size()); ++i)
+        if (!names_[i].empty()) observe(*row, i);
       if (options_.generate_keys) warn_about_totals(*row);
       InputObject object = object_of(*std::move(row));
       object.text = *std::move(json);
@@ -84,6 +89,7 @@ class CsvRecordReader final : public RecordReader {
   struct Column {
     std::optional<ColumnType> type{};
     std::uint64_t numbers = 0, texts = 0;  // cells so far, if it has no type
+    SeparatorEvidence separator{};
   };
 
   Status read_column_types(std::uint64_t line) {
@@ -96,6 +102,45 @@ class CsvRecordReader final : public RecordReader {
       columns_[static_cast<std::size_t>(title - titles_.begin())].type = typed.type;
     }
     return {};
+  }
+
+  /// At the first ambiguous number, the whole file is searched for the separator of each column.
+  Result<std::string> settled_json(const CsvRow& row) {
+    add_evidence(row);
+    const NumberReader before = numbers_;
+    Result<std::string> json = confirmed_json(row);
+    const bool is_ambiguous =
+        numbers_.needs_separator() || (numbers_.has_assumed_point() && !looked_ahead_);
+    if (json || !is_ambiguous || surveyed_) return json;
+    const Lookahead rest = spool_input(input_);
+    if (!rest.status) return json;
+    for (TextInput below(rest.text); below.peek();)
+      if (const Result<CsvRow> later = read_csv_row(below, dialect_)) add_evidence(*later);
+    surveyed_ = true;
+    numbers_ = before;
+    return confirmed_json(row);
+  }
+
+  Result<std::string> confirmed_json(const CsvRow& row) {
+    Result<std::string> json = json_of(row);
+    if (!json || !numbers_.has_assumed_point() || looked_ahead_) return json;
+    if (const Status sure = confirm_decimal_point(row.line); !sure) return sure.error();
+    looked_ahead_ = true;
+    return json;
+  }
+
+  void add_evidence(const CsvRow& row) {
+    for (std::size_t i = 0; i < std::min(row.cells.size(), columns_.size()); ++i)
+      if (columns_[i].type == ColumnType::number)
+        columns_[i].separator.add(api::trimmed(row.cells[i]));
+  }
+
+  Result<std::string> read_cell(const CsvRow& row, std::size_t index, NumberReader& numbers) const {
+    const Column& column = columns_[index];
+    const std::string_view text = api::trimmed(row.cells[index]);
+    if (const char separator = surveyed_ ? column.separator.resolve(text) : '\0')
+      return NumberReader(separator).read(text);
+    return cell_as_json(row.cells[index], column.type.value_or(ColumnType::string), numbers);
   }
 
   /// Reads the numbers of all later rows, before the fraction assumed on `line` is stored.
@@ -111,7 +156,7 @@ class CsvRecordReader final : public RecordReader {
       const Result<CsvRow> row = read_csv_row(below, dialect_);
       for (std::size_t i = 0; row && i < std::min(row->cells.size(), columns_.size()); ++i) {
         if (columns_[i].type != ColumnType::number) continue;
-        const Result<std::string> number = cell_as_json(row->cells[i], ColumnType::number, numbers);
+        const Result<std::string> number = read_cell(*row, i, numbers);
         if (!number && numbers.needs_separator())
           return line_error(line, "a dot may separate thousands, given " +
                                       unfit_cell(*row, i, number.error()).message);
@@ -139,7 +184,8 @@ class CsvRecordReader final : public RecordReader {
     const std::string_view cell = api::trimmed(row.cells[index]);
     // Spreadsheets use semicolons in the locales in which 1.234 is a whole number.
     if (column.type == ColumnType::number && options_.decimal_separator == '\0' &&
-        dialect_.delimiter == ';' && cell.size() > 4 && cell[cell.size() - 4] == '.')
+        dialect_.delimiter == ';' && cell.size() > 4 && cell[cell.size() - 4] == '.' &&
+        column.separator.resolve(cell) == '\0')
       builder_.warn_once(
           row.line,
           "the dots in column " + quoted_excerpt(titles_[index]) +
@@ -228,11 +274,9 @@ class CsvRecordReader final : public RecordReader {
       text += text.empty() ? '{' : ',';
       api::put_json_text(text, api::trimmed(titles_[i]));
       text += ':';
-      const Result<std::string> value =
-          cell_as_json(row.cells[i], columns_[i].type.value_or(ColumnType::string), numbers_);
+      const Result<std::string> value = read_cell(row, i, numbers_);
       if (!value) return unfit_cell(row, i, value.error());
       text += *value;
-      observe(row, i);
     }
     return text + '}';
   }
@@ -255,7 +299,7 @@ class CsvRecordReader final : public RecordReader {
   RecordBuilder builder_;
   const CsvDialect dialect_;
   NumberReader numbers_;
-  bool looked_ahead_ = false;
+  bool looked_ahead_ = false, surveyed_ = false;
   std::vector<std::string> titles_;  // as written
   std::vector<std::string> names_;   // as the builder knows them
   std::vector<Column> columns_;

@@ -81,7 +81,20 @@ class RowScanner {
 
 }  // namespace
 
+std::string skip_title_line(TextInput& input) {
+  constexpr std::size_t kept_max = 100;
+  std::string start;
+  for (std::optional<char> c = input.peek(); c; c = input.peek()) {
+    input.skip(1);
+    if (*c == '\r' && input.peek() == '\n') input.skip(1);
+    if (*c == '\r' || *c == '\n') break;
+    if (start.size() < kept_max) start += *c;
+  }
+  return start;
+}
+
 Result<CsvRow> read_csv_row(TextInput& input, CsvDialect dialect) {
+  while (dialect.comments && input.peek() == '#') skip_title_line(input);
   return RowScanner(input, dialect).scan();
 }
 

@@ -11,13 +11,17 @@ namespace ouro::cli {
 
 struct CsvDialect {
   char delimiter = ',';
-  bool padded = false;  ///< A space after a delimiter belongs to the delimiter.
+  bool padded = false;    ///< A space after a delimiter belongs to the delimiter.
+  bool comments = false;  ///< A line that begins with # is not a row.
 };
 
 struct CsvRow {
   std::uint64_t line = 0;
   std::vector<std::string> cells;  ///< Empty only at the end of the input.
 };
+
+/// Consumes a line and returns its start.
+std::string skip_title_line(TextInput& input);
 
 /// Reads the next row. Cells keep their bytes, including spaces and quoted line breaks.
 Result<CsvRow> read_csv_row(TextInput& input, CsvDialect dialect);

@@ -106,4 +106,20 @@ Result<std::string> NumberReader::read(std::string_view text) {
   return point.empty() ? comma : point;
 }
 
+void SeparatorEvidence::add(std::string_view text) {
+  const bool has_point = text.find('.') != text.npos, has_comma = text.find(',') != text.npos;
+  if (!has_point && !has_comma) return;
+  const std::string ascii = ascii_number(text);
+  const bool with_point = number_with_separator(ascii, '.').has_value();
+  if (with_point == number_with_separator(ascii, ',').has_value()) return;
+  (with_point ? needs_point_ : needs_comma_) = true;
+  both_marks_ = both_marks_ || (has_point && has_comma);
+}
+
+char SeparatorEvidence::resolve(std::string_view text) const {
+  if (!both_marks_ || needs_point_ == needs_comma_) return '\0';
+  if (!number_with_separator(ascii_number(text), needs_point_ ? ',' : '.')) return '\0';
+  return needs_point_ ? '.' : ',';
+}
+
 }  // namespace ouro::cli

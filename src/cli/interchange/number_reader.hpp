@@ -29,4 +29,16 @@ class NumberReader {
   std::string assumed_point_;  // the latest number whose dot could also separate thousands
 };
 
+/// Finds the decimal separator of a column. A number with both marks, such as 1,260.19, shows it,
+/// unless another number contradicts that.
+class SeparatorEvidence {
+ public:
+  void add(std::string_view text);
+  /// The separator, if it is known and `text` is a number with either. Otherwise NUL.
+  char resolve(std::string_view text) const;
+
+ private:
+  bool both_marks_ = false, needs_point_ = false, needs_comma_ = false;
+};
+
 }  // namespace ouro::cli

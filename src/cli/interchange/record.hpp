@@ -59,6 +59,7 @@ struct ImportOptions {
   std::vector<TypedColumn> column_types{};
   char decimal_separator = '\0';  ///< Of number columns. NUL: detect it.
   std::uint64_t header_line = 0;  ///< Of CSV, from 1. 0: detect it.
+  bool skip_comments = false;     ///< Of CSV.
 
   /// Whether records have fields of their own, and not those of an export.
   bool names_fields() const { return generate_keys || !key_field.empty() || !value_field.empty(); }

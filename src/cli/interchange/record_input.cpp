@@ -39,6 +39,8 @@ Result<std::unique_ptr<RecordReader>> open_records(ByteSource raw, const ImportO
                  "--column-type applies to tables, but the file is JSON or empty"};
   if (!is_table && options.header_line != 0)
     return Error{ErrorCode::invalid_argument, "--header-line applies to tables, and not to JSON"};
+  if (!is_table && options.skip_comments)
+    return Error{ErrorCode::invalid_argument, "--skip-comments applies to tables, and not to JSON"};
   if (is_table) return csv_records(std::move(input), options);
   return json_records(std::move(input), options);
 }

@@ -93,6 +93,13 @@ std::string unknown_argument_text(const CLI::App& command, std::string word) {
   for (const auto& [typed, meant] : command_synonyms)
     if (typed == word && subcommand_named(command, meant.substr(0, meant.find(' '))) != nullptr)
       return text + suggestion(meant, {&meant, 1});
+  std::string nested;
+  for (const CLI::App* below : command.get_subcommands(nullptr))
+    if (subcommand_named(*below, word) != nullptr)
+      nested += (nested.empty() ? "\"" : " or \"") + below->get_name() + " " + word + "\"";
+  if (!nested.empty()) return text + ": did you mean " + nested + "?";
+  if (word.starts_with('-') && !word.starts_with("--") && !has_subcommands(command))
+    return text + ": if it is not an option, put -- before it, and all options before that";
   std::vector<std::string> names;
   for (const CLI::App* below : command.get_subcommands(nullptr)) names.push_back(below->get_name());
   for (const CLI::Option* option : command.get_options())

@@ -85,9 +85,9 @@ std::string path_of(const CLI::App& command) {
   return (parent != nullptr ? path_of(*parent) + " " : "") + command.get_name();
 }
 
-std::string help_of(const CLI::App& command) {
+CommandDoc doc_of(const CLI::App& command) {
   const CLI::App* const parent = command.get_parent();
-  return help_text(describe(command, parent != nullptr ? path_of(*parent) : ""));
+  return describe(command, parent != nullptr ? path_of(*parent) : "");
 }
 
 Usage explain(const CLI::App& app, const std::vector<std::string>& arguments,
@@ -95,15 +95,20 @@ Usage explain(const CLI::App& app, const std::vector<std::string>& arguments,
   if (error.get_name() == "CallForVersion") return Usage{done, std::string(error.what()) + "\n"};
   const CLI::App& command = chosen_app(app);
   if (error.get_exit_code() == static_cast<int>(CLI::ExitCodes::Success))
-    return Usage{done, help_of(command)};
-  if (arguments.empty()) return Usage{wrong_usage, help_of(app)};
+    return Usage{done, help_text(doc_of(command))};
+  if (arguments.empty()) return Usage{wrong_usage, help_text(doc_of(app))};
   const std::string path = path_of(command);
   std::string text = error.what();
   const std::vector<std::string> extra = command.remaining(true);
   if (!extra.empty() && extra.front() != "--")
     text = path + ": " + unknown_argument_text(command, extra.front());
+  text = "error: " + escaped(text) + "\n";
+  if (!extra.empty() || error.get_name() != "RequiredError")
+    return Usage{wrong_usage, text + "hint: " + path + " -h shows the usage\n"};
+  CommandDoc brief = doc_of(command);
+  brief.options.clear();
   return Usage{wrong_usage,
-               "error: " + escaped(text) + "\nhint: " + path + " -h shows the usage\n"};
+               text + "\n" + help_text(brief) + "\nhint: " + path + " -h also shows the options\n"};
 }
 
 int print_usage(const Usage& usage) {

@@ -2,6 +2,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
+#include "client/sdk/warnings.hpp"
 #include "net/os/this_process.hpp"
 
 #include <nlohmann/json.hpp>
@@ -33,5 +34,6 @@ int main(int count, char** words) {
   constexpr int standard_output = 1;
   ouro::cli::want_colours(ouro::cli::is_terminal(standard_output) &&
                           ouro::net::environment("NO_COLOR").empty());
+  ouro::sdk::process_warning_handler = ouro::cli::say_warning;
   return ouro::cli::run_command(ouro::cli::parse_command_line({words + 1, words + count}));
 }

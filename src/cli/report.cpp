@@ -3,6 +3,7 @@
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/terminal_text.hpp"
+#include "client/sdk/warnings.hpp"
 
 #include <fmt/format.h>
 
@@ -55,6 +56,11 @@ bool print_data(std::string_view bytes) {
 void clear_screen() { write_bytes(stdout, "\x1b[H\x1b[2J"); }
 
 void say(std::string_view line) { write_bytes(stderr, escaped(line) + "\n"); }
+
+void say_warning(std::string_view text) {
+  static sdk::WarningFilter filter;
+  if (const auto line = filter.admit(escaped(text))) say("warning: " + *line);
+}
 
 void say_lines(std::string_view text) { write_bytes(stderr, escaped_lines(text) + "\n"); }
 

@@ -26,6 +26,9 @@ void clear_screen();
 /// One line on standard error.
 void say(std::string_view line);
 
+/// Prints a warning, unless it was printed before or too many were. Thread-safe.
+void say_warning(std::string_view text);
+
 /// The same for several lines.
 void say_lines(std::string_view text);
 

@@ -315,7 +315,8 @@ int drop_bucket(const BucketArguments& arguments) {
   show_risks(arguments.reach, request);
   if (arguments.dry_run) return say_what_drops(arguments);
   if (const auto held = held_back(arguments)) return *held;
-  return ask_and_warn(arguments.reach, request, arguments.name + " was dropped\n");
+  return ask_and_print(arguments.reach, request,
+                       [&](const Json&) { return arguments.name + " was dropped\n"; });
 }
 
 int truncate_bucket(const BucketArguments& arguments) {
@@ -323,7 +324,8 @@ int truncate_bucket(const BucketArguments& arguments) {
   show_risks(arguments.reach, request);
   if (arguments.dry_run) return say_what_truncates(arguments);
   if (const auto held = held_back(arguments)) return *held;
-  return ask_and_warn(arguments.reach, request, arguments.name + " was truncated\n");
+  return ask_and_print(arguments.reach, request,
+                       [&](const Json&) { return arguments.name + " was truncated\n"; });
 }
 
 int convert_or_abort(const BucketArguments& arguments) {

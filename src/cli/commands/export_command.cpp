@@ -179,8 +179,9 @@ std::optional<std::string> doubt_about_bucket(BatchClient& batches, client::Clie
   const UsedBucketNames used = fetch_used_buckets(client, arguments.reach);
   if (used.names.contains(arguments.bucket)) return std::nullopt;
   return fmt::format("bucket \"{}\" {}", arguments.bucket,
-                     used.failure || used.partial ? "has no matching keys and may be unknown"
-                                                  : "is unknown: it has no keys and no properties");
+                     used.failure || used.partial
+                         ? "has no matching keys and may be unknown"
+                         : "is unknown or empty: it has no keys and no properties");
 }
 
 void warn_about_tables(BatchClient& batches, const std::string& bucket) {
@@ -222,7 +223,7 @@ int run_export(const ExportArguments& arguments) {
     return not_found;
   }
   if (const Status kept = (*file)->commit(); !kept) return tell_failure(kept.error(), false);
-  if (doubt) say("warning: " + *doubt + "; check the name with: ouro bucket list");
+  if (doubt) say_warning(*doubt);  // unless the node has sent the same words
   warn_about_tables(batches, arguments.bucket);
   say("exported " + with_noun(written, type == "set" ? "member" : "key"));
   return done;

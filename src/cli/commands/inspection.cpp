@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <cctype>
+#include <functional>
 #include <map>
 #include <optional>
 
@@ -75,37 +76,42 @@ std::string key_text(const Json& key) {
   return text;
 }
 
-/// "time_us" is shown as "TIME", in milliseconds.
-std::string title_of(std::string name) {
-  if (name.ends_with("_us")) name.resize(name.size() - 3);
-  for (char& c : name) c = c == '_' ? ' ' : static_cast<char>(std::toupper(c));
-  return name;
+/// What was asked for, and where the time went.
+std::string slow_details(const Json& request) {
+  std::string text = request.value("action", request.value("route", "-"));
+  for (const char* const name : {"index", "fields", "examined", "operations", "user"})
+    if (request.contains(name)) text += fmt::format(" {}={}", name, text_of(request.at(name)));
+  const Json stages = request.value("stages_us", Json::object());
+  for (const auto& stage : stages.items())
+    if (const double time = stage.value(); time >= request.value("time_us", 0.0) / 10)
+      text += fmt::format(" {}={:.1f}ms", stage.key(), time / 1000);
+  return text;
 }
 
-std::string cell_of(const Json& entry, const std::string& name) {
-  const Json value = entry.value(name, Json());
-  if (name.ends_with("_us") && value.is_number())
-    return fmt::format("{:.1f} ms", value.get<double>() / 1000);
-  return text_of(value);
-}
-
-/// Whatever a document has about each node: a row for each entry of `list`, a column for each name.
-Render list_of(std::string list, std::vector<std::string> names) {
-  return [list = std::move(list), names = std::move(names)](const Json& document) {
-    std::vector<std::string> heading;
-    for (const std::string& name : names) heading.push_back(title_of(name));
-    const auto rows_of = [&](const Json& node) {
-      Rows rows;
-      for (const Json& entry : node.at(list)) {
-        std::vector<std::string> row;
-        for (const std::string& name : names) row.push_back(cell_of(entry, name));
-        rows.push_back(std::move(row));
-      }
-      return rows;
-    };
-    const std::string text = node_rows(document, std::move(heading), rows_of);
-    return text.empty() ? "none recorded\n" : text;
+std::string slow_text(const Json& document) {
+  const auto rows_of = [](const Json& node) {
+    std::multimap<double, const Json*, std::greater<>> by_time;
+    for (const Json& each : node.at("requests")) by_time.emplace(each.value("time_us", 0.0), &each);
+    Rows rows;
+    for (const auto& [time, each] : by_time)
+      rows.push_back({each->at("op"), each->at("bucket"), each->value("key", "-"),
+                      fmt::format("{:.1f} ms", time / 1000), each->at("outcome"), each->at("at"),
+                      each->value("address", "-"), slow_details(*each)});
+    return rows;
   };
+  const std::string text = node_rows(
+      document, {"OP", "BUCKET", "KEY", "TIME", "OUTCOME", "AT", "CLIENT", "REQUEST"}, rows_of);
+  return text.empty() ? "none recorded\n" : text;
+}
+
+std::string hot_keys_text(const Json& document) {
+  const std::string text = node_rows(document, {"BUCKET", "KEY", "REQUESTS"}, [](const Json& node) {
+    Rows rows;
+    for (const Json& each : node.at("keys"))
+      rows.push_back({each.at("bucket"), each.value("key", "-"), text_of(each.at("requests"))});
+    return rows;
+  });
+  return text.empty() ? "none recorded\n" : text;
 }
 
 }  // namespace
@@ -139,10 +145,8 @@ void add_inspection(CLI::App& app, Chosen& chosen) {
     if (name->member) target += "?member=" + percent_encode(*name->member, false);
     return ask_and_print(name->reach, {"GET", target}, key_text);
   });
-  add_document(debug, chosen, "slow", "Show the slowest requests", "/v1/slow",
-               list_of("requests", {"op", "bucket", "key", "time_us", "outcome", "at"}));
-  add_document(debug, chosen, "hot", "Show the most requested keys", "/v1/hot-keys",
-               list_of("keys", {"bucket", "key", "requests"}));
+  add_document(debug, chosen, "slow", "Show the slowest requests", "/v1/slow", slow_text);
+  add_document(debug, chosen, "hot", "Show the most requested keys", "/v1/hot-keys", hot_keys_text);
 }
 
 }  // namespace ouro::cli

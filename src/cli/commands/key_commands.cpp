@@ -12,6 +12,7 @@
 #include "cli/report.hpp"
 #include "cli/response_parser.hpp"
 #include "cluster/state/restore_locks.hpp"
+#include "json/json_tree.hpp"
 #include "kv/request.hpp"
 #include "net/os/this_process.hpp"
 #include "runtime/header_text.hpp"
@@ -39,12 +40,27 @@ const char* method_of(KeyCommand::What what) {
                              : "PATCH";
 }
 
+/// Only for a value that was meant as JSON, judging by its type, its file or its beginning.
+void warn_of_invalid_json(const KeyCommand& command, std::string_view value) {
+  const std::string type = command.content_type.value_or("");
+  const std::string media = type.substr(0, type.find(';'));
+  const bool is_json_file = command.value.starts_with('@') && command.value.ends_with(".json");
+  const bool meant = type.empty() ? is_json_file || JsonTree::begins_object(value)
+                                  : media.ends_with("/json") || media.ends_with("+json");
+  if (JsonTree tree; meant && !tree.parse(value))
+    say_warning("the value was stored, but queries will skip it, because it is not valid JSON: " +
+                tree.problem());
+}
+
 Result<client::Answer> perform(const KeyCommand& command, client::Client& client) {
   Result<std::string> value = read_value(command.value);
   if (!value) return value.error();
   Request request = key_request(command, method_of(command.what));
   request.body = *std::move(value);
-  return ask(client, command.reach, request);
+  Result<client::Answer> answer = ask(client, command.reach, request);
+  if (command.what == KeyCommand::What::put && answer && answer->ok())
+    warn_of_invalid_json(command, request.body);
+  return answer;
 }
 
 /// Whether a quorum failed without any replica of its region, so that a smaller one would too.

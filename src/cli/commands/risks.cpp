@@ -1,14 +1,9 @@
 #include "cli/commands/risks.hpp"
 
-#include "cli/exit_code.hpp"
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/terminal_text.hpp"
-#include "runtime/url.hpp"
 
-#include <strings.h>
-
-#include <set>
 #include <string>
 
 namespace ouro::cli {
@@ -25,11 +20,6 @@ bool report_unknown_risks(const std::string& reason) {
   if (is_terminal(standard_input))
     say("warning: cannot check what this command puts at risk: " + escaped(reason));
   return true;
-}
-
-void warn_of_risk_once(const std::string& text) {
-  static std::set<std::string> shown;
-  if (shown.insert(text).second) say("warning: " + escaped(text));
 }
 
 }  // namespace
@@ -49,26 +39,13 @@ bool show_risks(const Reach& reach, Request request) {
   if (!document.is_object() || !document.contains("warnings"))
     return report_unknown_risks("cannot parse the node's response");
   for (const Json& warning : document.at("warnings"))
-    if (warning.is_string()) warn_of_risk_once(warning.get<std::string>());
+    if (warning.is_string()) say_warning(warning.get<std::string>());
   return !document.at("warnings").empty();
 }
 
 std::optional<int> confirm_risks(const Reach& reach, const Request& request, bool yes) {
   if (!show_risks(reach, request) || yes || !is_terminal(standard_input)) return std::nullopt;
   return refusal("Continue?");
-}
-
-int ask_and_warn(const Reach& reach, const Request& request, const std::string& success) {
-  return with_client(reach, request, [&](client::Client& client) -> int {
-    const Result<client::Answer> answer = ask(client, reach, request);
-    if (!answer || !answer->ok()) return tell_failure(answer, true);
-    for (const auto& [name, value] : answer->fields)
-      if (const auto text = percent_decode(value);
-          text && ::strcasecmp(name.c_str(), "Ouro-Warning") == 0)
-        warn_of_risk_once(*text);
-    print_text(reach.json ? "\n" : success);
-    return done;
-  });
 }
 
 }  // namespace ouro::cli

@@ -4,7 +4,6 @@
 #include "cli/commands/command_set.hpp"
 
 #include <optional>
-#include <string>
 
 namespace ouro::cli {
 
@@ -15,9 +14,5 @@ bool show_risks(const Reach& reach, Request request);
 /// The same, and then asks for confirmation in these cases, unless `yes` is set or standard
 /// input is no terminal. Returns an exit code if the command must end.
 std::optional<int> confirm_risks(const Reach& reach, const Request& request, bool yes);
-
-/// Sends a request whose response has no body, and prints `success` and the node's warnings, except
-/// those that show_risks() has printed. Returns the exit code.
-int ask_and_warn(const Reach& reach, const Request& request, const std::string& success);
 
 }  // namespace ouro::cli

@@ -10,6 +10,7 @@
 #include "client/sdk/retry.hpp"
 #include "client/sdk/session_source.hpp"
 #include "client/sdk/token_source.hpp"
+#include "client/sdk/warnings.hpp"
 #include "net/http/http_client.hpp"
 
 #include <ouro/sdk/client.hpp>
@@ -167,6 +168,7 @@ class Transport {
     SessionSource sessions;
     Limiter limiter;
     Limiter urgent_limiter;
+    WarningFilter warnings;
     std::atomic<bool> tls_files_worked = false;
     std::atomic<std::uint64_t> closes = 0;
   };
@@ -207,6 +209,7 @@ class Transport {
                             const Request& request);
   Attempt exchange(NodePool::Connection& connection, const Plan& plan, const Request& request,
                    bool may_connect);
+  void report_warnings(const net::HttpClientResponse& response) const;
   /// After `node` has turned out to be in another cluster: leaves the client's own, if it is gone.
   void follow_seeds(const client::Endpoint& node, const Discovery::Call& call);
   /// Waits for the request's turn. Nothing if the deadline passes first.

@@ -2865,7 +2865,7 @@ components:
         at: { $ref: "#/components/schemas/Time" }
         op: { type: string, description: "get, put, delete or scan. In a request with several operations, op, bucket, key and outcome describe the slowest." }
         bucket: { type: string }
-        key: { type: string, description: Empty if the request names none. }
+        key: { type: string, description: "Empty if the request names none. For a DynamoDB Query or Scan, the table and a slash." }
         key_base64: { type: string, description: Replaces a key that is not UTF-8. }
         time_us: { type: integer, description: From the arrival of the request until its response was ready. }
         outcome: { type: string, description: "ok, refused, unavailable, timeout, overloaded or failed." }

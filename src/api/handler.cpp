@@ -8,12 +8,13 @@
 #include "api/http/meter.hpp"
 #include "api/http/metered_stream.hpp"
 #include "api/http/origin.hpp"
+#include "api/http/request_recorder.hpp"
 #include "api/http/reservation.hpp"
 #include "api/http/router.hpp"
+#include "api/http/slow_request.hpp"
 #include "api/http/supervision.hpp"
 #include "api/http/text.hpp"
 #include "api/monitoring/vitals/http_counts.hpp"
-#include "api/monitoring/vitals/trouble.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/http_deferral.hpp"
 
@@ -62,9 +63,11 @@ Continuation start_route(const Route& route, Call& call, HttpResponse& response)
 
 Continuation start_metered(const Route& route, Call& call, HttpResponse& response) {
   Clock& clock = call.services.clock;
-  const RequestAccounts* const accounts = accounts_of(call.request.head);
-  if (accounts != nullptr && !call.request.body.empty())
+  RequestAccounts* const accounts = accounts_of(call.request.head);
+  if (accounts != nullptr && !call.request.body.empty()) {
     accounts->charge_bytes(call.request.body.size(), 0, clock);
+    accounts->profile.request_bytes = call.request.body.size();
+  }
   const bool may_stream =
       route.traffic == RouteTraffic::many_keys || route.traffic == RouteTraffic::watch;
   if (!may_stream || accounts == nullptr) return start_route(route, call, response);
@@ -305,13 +308,20 @@ Continuation Handler::dispatch(HttpRequest& request, HttpResponse& response, boo
 void Handler::answered(const HttpHead& head, const HttpResponse& response, Duration taken) {
   const Route* const route = route_of(head);
   services_.counts.add(route, response.status);
+  const RequestProfile* const profile = profile_of(head);
+  // Watches and locks wait by design. They record no operation, and are no data traffic.
+  const bool has_operations = profile != nullptr && profile->operations > 0;
+  // The server does not read the clock again for a response that needed no waiting.
+  if (has_operations) taken = std::max(taken, profile->elapsed());
+  const RequestRecorder& recorder = services_.recorder;
+  if (route != nullptr && (has_operations ? recorder.wants(taken, response.status)
+                                          : route->traffic >= RouteTraffic::key &&
+                                                recorder.logs(taken, response.status)))
+    report_slow(services_, describe_request(head, *route, response, query_plus_), taken);
   services_.meter.close(head, response);
-  const bool late = slow_ > Duration() && taken > slow_;
-  if (route == nullptr || (response.status < 500 && !late)) return;
-  if (route->traffic < RouteTraffic::key) return;
-  services_.trouble({head.method_name, route->path, response.fields.find("X-Request-Id"),
-                     response.fields.find("traceresponse"), response.status, taken});
 }
+
+void Handler::set_slow(Duration slow) const { services_.recorder.set_log_threshold(slow); }
 
 HttpResponse Handler::refuse(unsigned status, std::string_view code, std::string_view detail) {
   Problem problem(status, std::string(code), std::string(detail));

@@ -240,6 +240,8 @@ api_cold = {
     'dynamodb/tables/table_requests.cpp',
     'dynamodb/tables/table_routes.cpp',
     'dynamodb/streams/trigger_route.cpp',
+    'data/empty_result.cpp',
+    'http/slow_request.cpp',
   ),
 }
 

@@ -20,6 +20,8 @@ struct Journey {
   Duration coordinate{};  ///< and from then on until it was answered.
   Duration replica{};     ///< There and back, of the last replica that the answer waited for.
   Duration storage{};     ///< Reading or durably writing, where it was coordinated.
+  Duration fair_share{};  ///< Waiting for its turn on the event loop.
+  Duration memory{};      ///< Waiting for the memory of its response.
 };
 
 /// The durations of a Journey, by their names in /v1/slow and the log.
@@ -29,6 +31,8 @@ inline constexpr auto journey_stages =
         {"coordinate", &Journey::coordinate},
         {"replica", &Journey::replica},
         {"storage", &Journey::storage},
+        {"fair_share", &Journey::fair_share},
+        {"memory", &Journey::memory},
     });
 
 }  // namespace ouro::kv

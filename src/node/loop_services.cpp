@@ -223,7 +223,7 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
       problems.push_back(std::move(problem));
     return problems;
   };
-  const auto trouble = [this](const api::Trouble& what) {
+  const auto trouble = [this](const kv::SlowRequest& what) {
     request_log.note(what, loop.clock().now());
   };
   const auto time_state = [this] { return parts_.time.state(index); };

@@ -1,7 +1,7 @@
 // Which answers go to the log?
 #pragma once
 
-#include "api/monitoring/vitals/trouble.hpp"
+#include "kv/flow/slow_requests.hpp"
 #include "runtime/clock.hpp"
 
 #include <chrono>
@@ -15,7 +15,7 @@ class RequestLog {
  public:
   static constexpr Duration interval = std::chrono::milliseconds(100);
 
-  void note(const api::Trouble& trouble, Instant now);
+  void note(const kv::SlowRequest& request, Instant now);
 
  private:
   Instant next_{};

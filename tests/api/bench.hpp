@@ -218,7 +218,7 @@ struct Bench {
             .loop = loop,
             .tracer = tracer,
             .counts = counts,
-            .trouble = [](const Trouble&) {},
+            .trouble = [](const kv::SlowRequest&) {},
             .together = own.together != nullptr ? *own.together : coordinator,
             .backup = backup,
             .strong = own.strong != nullptr ? *own.strong : strong_service,

@@ -2,7 +2,6 @@
 
 #include "api/http/router.hpp"
 #include "api/monitoring/metrics/metrics_parts.hpp"
-#include "api/monitoring/vitals/trouble.hpp"
 #include "tests/api/bench.hpp"
 
 namespace http_counts_test {
@@ -48,7 +47,7 @@ TEST_CASE("what failed or took long about data is told, and nothing else") {
   Bench bench;
   std::vector<unsigned> told;
   Services services = bench.services();
-  services.trouble = [&told](const Trouble& trouble) { told.push_back(trouble.status); };
+  services.trouble = [&told](const kv::SlowRequest& slow) { told.push_back(slow.status); };
   Handler handler(services);
   handler.set_slow(100ms);
   const auto answered = [&](std::string_view target, unsigned status, Duration taken) {

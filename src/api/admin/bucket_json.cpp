@@ -128,7 +128,9 @@ void read_type(JsonReader& reader, BucketProperties& properties) {
   const std::string word = reader.text("type");
   for (const cluster::BucketType type : {value, document, counter, set, dynamodb})
     if (word == cluster::name(type)) properties.type = type;
-  if (word != cluster::name(properties.type))
+  if (word == "strong" || word == "lww" || word == "siblings")
+    reader.fail(word + R"( is not a "type": set conflict=)" + word);
+  else if (word != cluster::name(properties.type))
     reader.fail("\"type\" must be value, document, counter, set or dynamodb");
   if (properties.type == value) return;
   if (properties.type == dynamodb) {

@@ -7,6 +7,7 @@
 #include "api/admin/shard_sizes.hpp"
 #include "api/admin/strong_creation.hpp"
 #include "api/admin/write_stop.hpp"
+#include "api/data/empty_result.hpp"
 #include "api/data/kv_terms.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/restore_id.hpp"
@@ -65,6 +66,8 @@ std::vector<std::string> risks_of(const Services& with, const auto& change) {
 Task<HttpResponse> truncate_bucket(Call call) {
   cluster::CommandBody command = cluster::TruncateBucket{call.name.bucket};
   std::vector<std::string> risks = risks_of(call.services, command);
+  const auto unknown = co_await unknown_bucket_warning(call, call.services.clock.now() + 1s);
+  if (unknown) risks.push_back(*unknown);
   if (auto response = warnings_response(call, risks)) co_return *std::move(response);
   const WriteStop stop = co_await stop_writes(call, command);
   const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));

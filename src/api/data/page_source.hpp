@@ -2,6 +2,7 @@
 #pragma once
 
 #include "api/http/route.hpp"
+#include "kv/model/index/query.hpp"
 #include "kv/scan/lister.hpp"
 
 #include <cstddef>
@@ -32,7 +33,7 @@ struct EncodedPage {
   std::vector<std::string> missed{};  ///< As kv::Listing::missed.
   std::uint64_t examined = 0;         ///< Of a query: the keys that it tested.
   kv::Journey journey{};              ///< The stages that the source measured.
-  std::string warning{};              ///< Why nothing was found, if that looks like a mistake.
+  bool has_totals = false;            ///< An aggregation found matches.
 };
 
 /// Sets Ouro-Missed, unless `missed` is empty.
@@ -52,6 +53,8 @@ struct OpenedList {
   std::unique_ptr<PageSource> source;
   PageRequest first;
   bool limited = false;  ///< `first.limit` applies to a whole stream of lines.
+  std::shared_ptr<const kv::QueryBody> query{};  ///< Null for a scan.
+  std::string query_prefix{};                    ///< Of the keys that the query was authorized for.
 };
 
 /// The first page or, with PageRequest::lines, a stream of all pages.

@@ -35,8 +35,9 @@ class QueryPages final : public PageSource {
     if (!page) co_return page.error();
     std::string text = request.lines ? match_lines(*page) : query_page_json(*page, *query_.body);
     const bool more = !page->cursor.empty();
-    co_return EncodedPage{std::move(text), page->items.size(), more, std::move(page->cursor),
-                          std::move(page->missed)};
+    co_return EncodedPage{
+        std::move(text),         page->items.size(), more, std::move(page->cursor),
+        std::move(page->missed), page->examined,     {},   page->totals.overall.count > 0};
   }
 
  private:
@@ -59,8 +60,7 @@ class QueryPages final : public PageSource {
   Task<Checked<kv::QueryPage>> by_scan(kv::List list, Reservation* memory) const {
     const std::shared_ptr<const cluster::View> view = services_.metadata.view();
     if (const auto wrong = kv::check_queryable(*view, list.bucket)) co_return problem_of(*wrong);
-    ValueScan scan{std::bind_front(replica_values, std::ref(services_.lister))};
-    if (strong_) scan = shard_values(services_, snapshot_);
+    ValueScan scan = value_scan(services_, list.bucket, snapshot_);
     scan.memory = memory;
     co_return co_await filter_scan(std::move(scan), std::move(list), *query_.body, *view,
                                    services_);
@@ -74,6 +74,11 @@ class QueryPages final : public PageSource {
 };
 
 }  // namespace
+
+ValueScan value_scan(const Services& services, const std::string& bucket, bool snapshot) {
+  if (snapshot || is_strong_bucket(services, bucket)) return shard_values(services, snapshot);
+  return {std::bind_front(replica_values, std::ref(services.lister))};
+}
 
 std::unique_ptr<PageSource> query_pages(const Services& services, kv::IndexQuery query,
                                         bool snapshot) {

@@ -38,10 +38,10 @@ Checked<OpenedList> open_query(const Call& call) {
       query->limit.value_or(lines ? kv::list_limit_default : kv::query_limit_default);
   PageRequest first{std::move(query->cursor), limit, list->deadline, lines};
   const bool limited = query->limit.has_value();
-  kv::IndexQuery all{*std::move(list), index,
-                     std::make_shared<const kv::QueryBody>(*std::move(query))};
+  const auto body = std::make_shared<const kv::QueryBody>(*std::move(query));
+  kv::IndexQuery all{*std::move(list), index, body};
   return OpenedList{query_pages(call.services, std::move(all), *snapshot), std::move(first),
-                    limited};
+                    limited, body, keys};
 }
 
 }  // namespace

@@ -20,6 +20,8 @@ struct ValueScan {
 
 /// For a strong bucket. The expiry times of its values are relative.
 ValueScan shard_values(const Services& services, bool snapshot);
+/// For a bucket of either kind.
+ValueScan value_scan(const Services& services, const std::string& bucket, bool snapshot);
 
 /// Filters a key scan. `list` has the bucket, the quorum, and the limit, cursor and deadline of the
 /// page. The query and the view must outlive the task.

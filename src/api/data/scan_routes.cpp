@@ -1,4 +1,5 @@
 // Lists of a bucket's keys.
+#include "api/data/empty_result.hpp"
 #include "api/data/page_source.hpp"
 #include "api/data/scan_json.hpp"
 #include "api/data/scan_request.hpp"
@@ -6,6 +7,8 @@
 #include "api/http/request_recorder.hpp"
 #include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
+#include "api/http/slow_request.hpp"
+#include "api/usage/account.hpp"
 #include "kv/model/index/query.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/coroutine.hpp"
@@ -26,14 +29,22 @@ bool has_limit(const Query& query) {
   return std::ranges::any_of(query, [](const auto& each) { return each.first == "limit"; });
 }
 
+/// Where a page is recorded.
+struct PageAccount {
+  std::string bucket;
+  RequestProfile* profile = nullptr;  ///< May be null.
+  Instant requested{};
+};
+
 /// Reads a page within a reservation, and records it as one scan.
-Task<Checked<EncodedPage>> read_recorded_page(const Services& services, std::string bucket,
+Task<Checked<EncodedPage>> read_recorded_page(const Services& services, PageAccount account,
                                               PageSource& source, PageRequest request) {
-  const OperationTimer timer(services);
-  const kv::KeyName name{std::move(bucket), ""};
+  const Instant began = services.clock.now();
+  const kv::KeyName name{std::move(account.bucket), ""};
   Reservation memory(services.read_budget, {ReadDemand::Kind::page, name.bucket, request.limit,
                                             kv::value_size_max, kv::query_page_bytes_max});
   if (!memory.granted()) co_await memory.wait(request.deadline);
+  const Duration memory_wait = services.clock.now() - began;
   request.memory = &memory;
   Checked<EncodedPage> page = EncodedPage();
   if (memory.granted())
@@ -41,7 +52,19 @@ Task<Checked<EncodedPage>> read_recorded_page(const Services& services, std::str
   else
     page = problem_of(too_much_unsent());
   if (page) memory.hold(sizeof *page + page->text.size());
-  timer.record(kv::Operation::scan, name, operation_status(page));
+  kv::Journey journey = page ? page->journey : kv::Journey();
+  journey.queue = began - account.requested;
+  journey.coordinate = services.clock.now() - began;
+  journey.memory = memory_wait;
+  const OperationStatus status = operation_status(page);
+  services.recorder.record(kv::Operation::scan, name, journey, status);
+  const std::uint64_t examined = page ? std::max<std::uint64_t>(page->examined, page->items) : 0;
+  if (is_strong_bucket(services, name.bucket)) services.recorder.count_scanned(examined);
+  if (account.profile != nullptr) {
+    account.profile->add(kv::Operation::scan, status.ended, journey);
+    account.profile->examined = examined;
+    if (page) account.profile->page_bytes = page->text.size();
+  }
   co_return page;
 }
 
@@ -56,20 +79,19 @@ Problem missed_midway() {
 /// Lines, a page of them at a time: the next is read when the client has taken the last.
 class LineStream final : public HttpBodySource {
  public:
-  LineStream(OpenedList list, const Call& call)
+  /// `record` describes the request. Each later page is reported as a copy of it.
+  LineStream(OpenedList list, const Call& call, kv::SlowRequest record)
       : source_(std::move(list.source)),
         services_(call.services),
-        bucket_(call.name.bucket),
+        record_(std::move(record)),
         clock_(call.services.clock),
         unsent_(call.unsent),
         time_(list.first.deadline - call.request.received),
         limited_(list.limited),
         page_(std::move(list.first)) {}
 
-  /// Reads the first page: a list that cannot begin is told as any other failure.
-  Task<std::optional<Problem>> begin() { return read(ready_); }
-  /// Of the first page, after begin().
-  std::vector<std::string> missed() const { return missed_.value_or(std::vector<std::string>()); }
+  /// Takes the first page: a list that cannot begin is told as any other failure.
+  std::optional<Problem> begin(Checked<EncodedPage> page) { return take(std::move(page), ready_); }
 
   Task<Result<SharedBytes>> next() override {
     SharedBytes lines = std::exchange(ready_, SharedBytes());
@@ -100,22 +122,32 @@ class LineStream final : public HttpBodySource {
 
   Task<std::optional<Problem>> read(SharedBytes& lines) {
     page_.deadline = clock_.now() + time_;
-    Checked<EncodedPage> page = co_await read_recorded_page(services_, bucket_, *source_, page_);
-    if (!page) co_return page.error();
+    RequestProfile profile;
+    const PageAccount account{record_.name.bucket, &profile, clock_.now()};
+    Checked<EncodedPage> page = co_await read_recorded_page(services_, account, *source_, page_);
+    if (services_.recorder.wants(profile.elapsed())) {
+      set_measurements(record_, profile);
+      report_slow(services_, record_, profile.elapsed());
+    }
+    co_return take(std::move(page), lines);
+  }
+
+  std::optional<Problem> take(Checked<EncodedPage> page, SharedBytes& lines) {
+    if (!page) return page.error();
     if (!missed_) missed_ = page->missed;
-    if (missed_->empty() && !page->missed.empty()) co_return missed_midway();
-    if (unsent_.refuses(page->text)) co_return problem_of(too_much_unsent());
+    if (missed_->empty() && !page->missed.empty()) return missed_midway();
+    if (unsent_.refuses(page->text)) return problem_of(too_much_unsent());
     if (limited_) page_.limit -= std::min(page_.limit, page->items);
     ended_ = ended_ || !page->more || page_.limit == 0;
     if (page->more && page_.limit == 0) page->text += more_line(page->cursor);
     lines = unsent_.count(SharedBytes(std::move(page->text)));
     page_.cursor = std::move(page->cursor);
-    co_return std::nullopt;
+    return std::nullopt;
   }
 
   std::unique_ptr<PageSource> source_;
   const Services& services_;
-  std::string bucket_;
+  kv::SlowRequest record_;
   Clock& clock_;
   Unsent unsent_;
   Duration time_;                  // for each page
@@ -166,25 +198,33 @@ Task<HttpResponse> typed_list_response(Call call, cluster::BucketType type) {
 
 Task<HttpResponse> pages_response(Call call, Checked<OpenedList> list) {
   if (!list) co_return problem_response(list.error(), call.asked);
-  if (list->first.lines) {
-    HttpResponse response = new_response(200, call.asked);
-    response.set("Content-Type", "application/x-ndjson");
-    vary_by_accept(response);
-    if (call.asked.method == HttpMethod::head) co_return response;
-    const auto lines = std::make_shared<LineStream>(*std::move(list), call);
-    const std::optional<Problem> problem = co_await lines->begin();
-    if (problem) co_return problem_response(*problem, call.asked);
-    set_missed(response, lines->missed());
-    response.stream = lines;
+  const HttpHead& head = call.request.head;
+  const bool streams = list->first.lines;
+  HttpResponse response = new_response(200, call.asked);
+  response.set("Content-Type", streams ? "application/x-ndjson" : "application/json");
+  vary_by_accept(response);
+  if (streams && call.asked.method == HttpMethod::head) co_return response;
+  const PageAccount account{call.name.bucket, profile_of(head), call.request.received};
+  if (account.profile != nullptr) account.profile->subject().query = list->query;
+  Checked<EncodedPage> page =
+      co_await read_recorded_page(call.services, account, *list->source, list->first);
+  if (!page) co_return problem_response(page.error(), call.asked);
+  set_missed(response, page->missed);
+  if (page->items == 0 && !page->has_totals && list->first.cursor.empty()) {
+    const std::optional<std::string> warning = co_await explain_empty_page(call, *list);
+    if (warning) add_warning(response, *warning);
+  }
+  if (!streams) {
+    set_body(response, call.asked, SharedBytes(std::move(page->text)));
+    call.unsent.count(response, call.asked);
     co_return response;
   }
-  Checked<EncodedPage> page = co_await read_recorded_page(call.services, call.name.bucket,
-                                                          *list->source, std::move(list->first));
-  if (!page) co_return problem_response(page.error(), call.asked);
-  HttpResponse response = json_response(call.asked, std::move(page->text));
-  set_missed(response, page->missed);
-  vary_by_accept(response);
-  call.unsent.count(response, call.asked);
+  kv::SlowRequest record;
+  if (page->more) record = describe_request(head, *call.caller.route(), response);
+  const auto lines = std::make_shared<LineStream>(*std::move(list), call, std::move(record));
+  if (const auto problem = lines->begin(std::move(page)))
+    co_return problem_response(*problem, call.asked);
+  response.stream = lines;
   co_return response;
 }
 

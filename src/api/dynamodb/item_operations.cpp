@@ -5,6 +5,7 @@
 #include "api/dynamodb/item_txn.hpp"
 #include "api/dynamodb/table_lookup.hpp"
 #include "api/http/authorize.hpp"
+#include "api/http/request_recorder.hpp"
 #include "api/http/reservation.hpp"
 #include "api/strong/strong_call.hpp"
 #include "base/coding.hpp"
@@ -207,7 +208,7 @@ Task<Expected<std::string>> serve_items(const Context& context, Expected<ItemReq
   if (request.form != ItemRequest::Form::single)
     charge_operations(context.call, request.actions.size());
   Reservation memory(context.services().read_budget, items_demand(request));
-  if (!memory.granted()) co_await memory.wait(context.deadline());
+  if (!memory.granted()) co_await wait_for_memory(context.call, memory, context.deadline());
   if (!memory.granted()) co_return ApiError(problem_of(too_much_unsent()));
   if (request.form == ItemRequest::Form::batch)
     error = co_await run_batch(context, request, memory);

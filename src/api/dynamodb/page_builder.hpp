@@ -21,6 +21,7 @@ class PageBuilder {
   PageBuilder(const PageRequest& request, const PagePlan& plan);
 
   bool full() const { return last_key_.has_value(); }
+  std::size_t examined() const { return examined_; }
   /// How many items to read next, judging by the sizes so far. The page must not be full.
   std::size_t wanted() const;
   /// How many bytes of a listing are likely to fill the page.

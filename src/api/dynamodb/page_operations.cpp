@@ -4,8 +4,10 @@
 #include "api/dynamodb/index_projection.hpp"
 #include "api/dynamodb/page_builder.hpp"
 #include "api/dynamodb/table_lookup.hpp"
+#include "api/http/request_recorder.hpp"
 #include "api/http/reservation.hpp"
 #include "api/strong/strong_call.hpp"
+#include "api/usage/account.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -116,6 +118,22 @@ std::optional<PagePlan> plan_known(const Context& context, const PageRequest& re
   return plan ? std::optional(*std::move(plan)) : std::nullopt;
 }
 
+void profile_page(const Call& call, const PageRequest& request, std::size_t examined) {
+  call.services.recorder.count_scanned(examined);
+  RequestProfile* const profile = profile_of(call.request.head);
+  // Twice the time so far leaves room for writing the response.
+  if (profile == nullptr || !call.services.recorder.wants(2 * profile->elapsed())) return;
+  profile->examined += examined;
+  RequestProfile::Subject& subject = profile->subject();
+  subject.name.key = request.table_name + '/';
+  subject.index = request.index_name;
+  for (const auto* const condition :
+       {&request.expressions.key_condition, &request.expressions.filter})
+    if (*condition)
+      for (const std::string_view field : dynamodb::attributes_of(**condition))
+        subject.fields.emplace_back(field);
+}
+
 Task<Expected<std::string>> serve_page(const Context& context, Expected<PageRequest> request) {
   if (!request) co_return request.error();
   if (auto denial = context.authorize({Verb::read, Verb::list}, request->table_name))
@@ -133,13 +151,14 @@ Task<Expected<std::string>> serve_page(const Context& context, Expected<PageRequ
         context.services().read_budget,
         {ReadDemand::Kind::page, request->table_name, std::min(request->limit, listed_items_max),
          dynamodb::item_size_max, strong::listing_bytes_max});
-    if (!memory.granted()) co_await memory.wait(context.deadline());
+    if (!memory.granted()) co_await wait_for_memory(context.call, memory, context.deadline());
     if (!memory.granted()) co_return ApiError(problem_of(too_much_unsent()));
     ReservedPage page(context.call, *request, *plan, memory);
     if (plan->span.start >= plan->span.end) co_return std::move(page).body();
-    const OperationTimer timer(context.services(), context.call.request.received);
+    const OperationTimer timer(context.call, context.call.request.received);
     const strong::Outcome<void> read = co_await fill_page(context, *plan, request->reverse, page);
     timer.record(kv::Operation::scan, context.call.name, operation_status(read));
+    profile_page(context.call, *request, page.examined());
     if (read) co_return std::move(page).body();
     if (!is_outdated(read.error()) || attempt == table_attempts_max)
       co_return error_of(read.error());

@@ -68,7 +68,10 @@ Continuation Guard::start(HttpRequest& request, HttpResponse& response) {
 Continuation Guard::wait_for_turn(HttpRequest& request, HttpResponse& response) {
   LoopQueue& queue = meter_->queue();
   if (queue.is_shared() && queue.has_backlog()) ++tenant_account(request.head)->usage.delayed;
+  const Instant began = clock_.now();
   co_await queue.turn(WorkStage::fresh);
+  if (RequestProfile* const profile = profile_of(request.head))
+    profile->stages.fair_share = clock_.now() - began;
   Continuation rest = behind_.start(request, response);
   if (rest.valid()) co_await std::move(rest);
 }

@@ -260,22 +260,8 @@ std::string health_json(std::string_view status, const std::vector<std::string>&
 }
 
 std::string index_json(std::string_view version, std::string_view node, std::string_view region) {
-  Json document{{"name", "ouro"},
-                {"version", version},
-                {"node", node},
-                {"links",
-                 {{"all", "/openapi.json"},
-                  {"dashboard", "/ui/"},
-                  {"values", "/v1/kv/{bucket}/{key}"},
-                  {"keys", "/v1/kv/{bucket}"},
-                  {"buckets", "/v1/buckets"},
-                  {"overview", "/v1/overview"},
-                  {"ring", "/v1/ring"},
-                  {"locate", "/v1/ring/locate/{bucket}/{key}"},
-                  {"cluster", "/v1/cluster"},
-                  {"metrics", "/metrics"},
-                  {"live", "/livez"},
-                  {"ready", "/readyz"}}}};
+  Json document{{"name", "ouro"}, {"version", version}, {"node", node}};
+  for (const auto& [name, link] : index_links) document["links"][name] = link;
   if (!region.empty()) document["region"] = region;
   return dump_json(document);
 }

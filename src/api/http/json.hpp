@@ -9,9 +9,11 @@
 #include "ring/ring.hpp"
 #include "runtime/trace.hpp"
 
+#include <array>
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace ouro::api {
@@ -47,5 +49,20 @@ std::size_t arcs_owned(const cluster::View& view, const cluster::Node& node);
 /// What this server is and where to go on. An empty `region` is left out.
 std::string index_json(std::string_view version, std::string_view node,
                        std::string_view region = {});
+
+/// The links of GET /, which a request for an unknown path also gets.
+inline constexpr auto index_links = std::to_array<std::pair<const char*, const char*>>(
+    {{"all", "/openapi.json"},
+     {"dashboard", "/ui/"},
+     {"values", "/v1/kv/{bucket}/{key}"},
+     {"keys", "/v1/kv/{bucket}"},
+     {"buckets", "/v1/buckets"},
+     {"overview", "/v1/overview"},
+     {"ring", "/v1/ring"},
+     {"locate", "/v1/ring/locate/{bucket}/{key}"},
+     {"cluster", "/v1/cluster"},
+     {"metrics", "/metrics"},
+     {"live", "/livez"},
+     {"ready", "/readyz"}});
 
 }  // namespace ouro::api

@@ -92,6 +92,7 @@ void Meter::open_batch(RequestAccounts& accounts, std::string_view body) {
 void Meter::close(const HttpHead& head, const HttpResponse& response) {
   RequestAccounts* const accounts = accounts_of(head);
   if (accounts == nullptr) return;
+  accounts->profile = {};
   accounts->open = false;
   if (response.status == 403) accounts->bucket.reset();  // it may be that of another tenant
   if (head.method != HttpMethod::head)

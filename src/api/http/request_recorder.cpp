@@ -1,8 +1,14 @@
 #include "api/http/request_recorder.hpp"
 
-#include "api/http/services.hpp"
+#include "api/http/reservation.hpp"
+#include "api/http/route.hpp"
+#include "api/usage/account.hpp"
 #include "kv/flow/hot_keys.hpp"
-#include "kv/flow/slow_requests.hpp"
+#include "runtime/coroutine.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
 
 namespace ouro::api {
 namespace {
@@ -34,8 +40,6 @@ void RequestRecorder::record(kv::Operation operation, const kv::KeyName& name,
   auto& latency = statistics_.latency[operation];
   if (journey.arrived != Instant()) latency[kv::Stage::queue].record(journey.queue);
   if (has_latency(status.ended)) latency[kv::Stage::coordinate].record(journey.coordinate);
-  if (slow_.wants(journey.coordinate))
-    slow_.note({clock_.wall(), operation, name, journey.coordinate, status.ended});
 }
 
 void RequestRecorder::count(kv::Operation operation, OperationStatus status) {
@@ -47,17 +51,41 @@ void RequestRecorder::note_key(const kv::KeyName& name) {
   if (!name.key.empty()) hot_keys_.note(name);
 }
 
-OperationTimer::OperationTimer(const Services& services, Instant received)
-    : recorder_(services.recorder),
-      clock_(services.clock),
-      received_(received),
-      began_(services.clock.now()) {}
+bool RequestRecorder::may_sample(std::string_view bucket) {
+  constexpr Duration interval = std::chrono::seconds(10);
+  constexpr int burst = 10;
+  Instant& until = sampled_until_.at(std::hash<std::string_view>()(bucket) % sampled_until_.size());
+  const Instant now = clock_.now(), next = std::max(until, now) + interval;
+  if (next > now + burst * interval) return false;
+  until = next;
+  return true;
+}
+
+void record_operation(const Call& call, kv::Operation operation, const kv::KeyName& name,
+                      const kv::Journey& journey, OperationStatus status) {
+  call.services.recorder.record(operation, name, journey, status);
+  RequestProfile* const profile = profile_of(call.request.head);
+  if (profile != nullptr && profile->add(operation, status.ended, journey) &&
+      call.caller.route()->traffic == RouteTraffic::many_keys)
+    profile->subject().name = name;
+}
+
+Task<void> wait_for_memory(const Call& call, Reservation& memory, Instant deadline) {
+  const Instant began = call.services.clock.now();
+  co_await memory.wait(deadline);
+  if (RequestProfile* const profile = profile_of(call.request.head))
+    profile->stages.memory = std::max(profile->stages.memory, call.services.clock.now() - began);
+}
+
+OperationTimer::OperationTimer(const Call& call, Instant received)
+    : call_(call), received_(received), began_(call.services.clock.now()) {}
 
 void OperationTimer::record(kv::Operation operation, const kv::KeyName& name,
                             OperationStatus status) const {
-  const kv::Journey journey{
-      .arrived = received_, .queue = began_ - received_, .coordinate = clock_.now() - began_};
-  recorder_.record(operation, name, journey, status);
+  const kv::Journey journey{.arrived = received_,
+                            .queue = began_ - call_.request.received,
+                            .coordinate = call_.services.clock.now() - began_};
+  record_operation(call_, operation, name, journey, status);
 }
 
 }  // namespace ouro::api

@@ -1,18 +1,17 @@
 #include "api/http/router.hpp"
 
 #include "api/http/aws_response.hpp"
+#include "api/http/json.hpp"
 #include "runtime/url.hpp"
 
 #include <algorithm>
 #include <functional>
 #include <optional>
-#include <ranges>
 
 namespace ouro::api {
 namespace {
 
 constexpr std::size_t shown_max = 80;
-constexpr std::size_t nearby_max = 6;
 
 /// What a person may take from the address that was asked for: short, and printable.
 std::string shown(std::string_view path) {
@@ -24,29 +23,11 @@ std::string shown(std::string_view path) {
 
 Problem bad_target(std::string detail) { return Problem(400, "bad_target", std::move(detail)); }
 
-std::size_t common_prefix(std::string_view a, std::string_view b) {
-  return static_cast<std::size_t>(std::ranges::mismatch(a, b).in1 - a.begin());
-}
-
-/// The paths that begin most like `path`.
-std::string nearby(std::string_view path) {
-  std::size_t most = 0;
-  for (const Route& route : routes()) most = std::max(most, common_prefix(route.path, path));
-  std::vector<std::string_view> found;
-  for (const Route& route : routes())
-    if (common_prefix(route.path, path) == most &&
-        std::ranges::find(found, route.path) == found.end())
-      found.push_back(route.path);
-  std::string text;
-  for (const std::string_view each : found | std::views::take(nearby_max))
-    text.append(text.empty() ? "" : ", ").append(each);
-  return text;
-}
-
 Problem no_such_route(std::string_view path) {
-  return Problem(404, "no_such_route",
-                 "no route matches " + shown(path) + "; try " + nearby(path) +
-                     ", or see /openapi.json for all routes");
+  std::string detail = "no route matches " + shown(path) + "; try";
+  for (const auto& [name, link] : index_links) detail.append(" ").append(link).append(",");
+  detail.pop_back();
+  return Problem(404, "no_such_route", std::move(detail));
 }
 
 std::string_view name_of(HttpMethod method) {
@@ -118,7 +99,7 @@ bool is_selected(const Route& route, std::string_view target) {
          });
 }
 
-Problem method_not_allowed(std::string_view target) {
+Problem method_not_allowed(HttpMethod method, std::string_view target) {
   const std::string_view path = path_of(target);
   std::string methods;
   for (const Route& route : routes())
@@ -126,6 +107,8 @@ Problem method_not_allowed(std::string_view target) {
       methods.append(methods.empty() ? "" : ", ").append(name_of(route.method));
   Problem problem(405, "method_not_allowed",
                   shown(path) + " supports the methods " + methods + " only");
+  if (path.starts_with("/v1/kv/") && (method == HttpMethod::put || method == HttpMethod::post))
+    problem.detail += "; to store a value: curl -X PUT HOST/v1/kv/BUCKET/KEY -d VALUE";
   problem.allow = std::move(methods);
   return problem;
 }
@@ -200,6 +183,7 @@ std::optional<Problem> problem_with_query(std::string_view parameters, const Que
     const std::string& name = at->first;
     if (!has_word(parameters, name)) {
       std::string detail = "unknown parameter \"" + shown(name) + "\"";
+      if (name == "ttl") detail += "; a key expires by the header Ouro-TTL: SECONDS";
       if (!parameters.empty()) detail.append("; valid parameters: ").append(parameters);
       return bad_parameter(std::move(detail));
     }
@@ -218,7 +202,7 @@ Checked<Match> find_route(HttpMethod method, std::string_view target) {
     if (answers(route, method)) return *found;
     exists = true;
   }
-  return exists ? method_not_allowed(target) : no_such_route(path);
+  return exists ? method_not_allowed(method, target) : no_such_route(path);
 }
 
 Match match_known(const Route& route, std::string_view target) {

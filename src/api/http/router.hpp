@@ -18,7 +18,7 @@ struct Match {
   std::string_view key;
 };
 
-/// Decodes nothing and allocates only for problems: no_such_route (404, says what there is nearby),
+/// Decodes nothing and allocates only for problems: no_such_route (404, lists the main routes),
 /// method_not_allowed (405).
 Checked<Match> find_route(HttpMethod method, std::string_view target);
 

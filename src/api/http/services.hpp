@@ -31,6 +31,7 @@
 namespace ouro::kv {
 class Querier;
 class WriteGuard;
+struct SlowRequest;
 }  // namespace ouro::kv
 
 namespace ouro::strong {
@@ -49,7 +50,6 @@ class HttpCounts;
 class Meter;
 class RequestRecorder;
 struct ReadBudget;
-struct Trouble;
 
 /// Of one event loop. All outlive its handler and belong to that loop, or may be used from any
 /// thread.
@@ -77,7 +77,7 @@ struct Services {
   Tracer& tracer;
   HttpCounts& counts;
   /// Hears of every answer about data that is late or that a node is to blame for. Must not wait.
-  std::function<void(const Trouble&)> trouble;
+  std::function<void(const kv::SlowRequest&)> trouble;
   kv::Together& together;
   /// Requested on the handler's loop when the node drains. Routes that may wait long end on it.
   std::stop_token shutdown{};

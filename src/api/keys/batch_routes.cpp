@@ -293,7 +293,8 @@ Task<HttpResponse> run_batch(Call call) {
   }
   Reservation memory(call.services.read_budget, demand);
   if (!memory.granted())  // its writes need time too
-    co_await memory.wait(call.request.received + admitted.front()->request.terms.timeout / 2);
+    co_await wait_for_memory(call, memory,
+                             call.request.received + admitted.front()->request.terms.timeout / 2);
   if (!memory.granted()) co_return refuse(call, batch, problem_of(too_much_unsent()));
   Batch running{call, memory, demand.items};
   std::vector<Task<void>> tasks = batch_tasks(running, admitted);
@@ -303,6 +304,9 @@ Task<HttpResponse> run_batch(Call call) {
   charge_buckets(call.services.meter, batch);
   HttpResponse response = json_response(call.asked, results_json(batch, call.asked.trace));
   if (running.arrived > 0) memory.hold(response.body.size());  // failures say nothing about sizes
+  for (const BatchItem& item : batch.items)
+    if (!batch.warning && !item.request.warnings.empty())
+      batch.warning = item.request.warnings.front();
   if (batch.warning) add_warning(response, *batch.warning);
   response.body =
       call.unsent.count(std::move(response.body));  // some of it may have changed things

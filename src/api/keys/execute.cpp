@@ -31,8 +31,8 @@ kv::WriteTerms write_terms(const KeyRequest& request) {
 }
 
 void record_journey(const Call& call, const KeyOperation& operation, OperationStatus status) {
-  call.services.recorder.record(recorded_as(operation.request.verb), operation.request.name,
-                                operation.result.journey, status);
+  record_operation(call, recorded_as(operation.request.verb), operation.request.name,
+                   operation.result.journey, status);
 }
 
 void finish_read(const Call& call, KeyOperation& operation) {
@@ -179,7 +179,7 @@ Task<void> execute_together(const Call& call, std::vector<KeyOperation*> operati
   }
   std::erase(operations, nullptr);
   if (operations.empty()) co_return;
-  const OperationTimer timer(call.services);
+  const OperationTimer timer(call);
   kv::ManyWritten outcomes = co_await send_together(call, operations);
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     const KeyRequest& request = operations[i]->request;

@@ -128,7 +128,7 @@ class SetExecution {
   const std::shared_ptr<const cluster::View> view_ = call_.services.metadata.view();
   kv::Sets sets_{call_.services.coordinator, call_.services.together, call_.services.lister,
                  call_.services.metadata};
-  const OperationTimer timer_{call_.services, call_.request.received};
+  const OperationTimer timer_{call_, call_.request.received};
 };
 
 Task<void> await_set_execution([[maybe_unused]] std::unique_ptr<SetExecution> owned,

@@ -1,5 +1,6 @@
 // An operation on a key of a strong bucket, as a transaction with one operation.
 #include "api/http/authorize.hpp"
+#include "api/http/request_recorder.hpp"
 #include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
 #include "api/keys/execute.hpp"
@@ -51,13 +52,13 @@ void set_majority(Answer& answer, unsigned& count, const Call& call, const KeyRe
 /// Reads only the slice that the request is likely to need, and the whole value if that was too
 /// little.
 Task<void> read_from_shard(const Call& call, const KeyRequest& request, KeyResult& result) {
-  const OperationTimer timer(call.services, call.request.received);
+  const OperationTimer timer(call, call.request.received);
   const bool is_head = call.asked.method == HttpMethod::head;
   const std::size_t values = call.asked.method == HttpMethod::post ? 0 : 1;  // a batch has reserved
   Reservation memory(call.services.read_budget,
                      {ReadDemand::Kind::value, request.name.bucket, values,
                       strong::strong_value_size_max, strong::strong_value_size_max});
-  if (!memory.granted()) co_await memory.wait(request.deadline);
+  if (!memory.granted()) co_await wait_for_memory(call, memory, request.deadline);
   if (!memory.granted()) {
     result.problem = problem_of(too_much_unsent());
     timer.record(kv::Operation::get, request.name, operation_status(*result.problem));
@@ -98,7 +99,7 @@ Task<void> await_shard_write(const Call& call, KeyOperation& operation,
                              Task<strong::Outcome<strong::TxnResult>> writing) {
   KeyRequest& request = operation.request;
   KeyResult& result = operation.result;
-  const OperationTimer timer(call.services, call.request.received);
+  const OperationTimer timer(call, call.request.received);
   const auto outcome = co_await std::move(writing);
   // A write that has waited for a drop was not applied, and continues as one that came after it.
   if (!outcome && outcome.error().code == strong::FailureCode::not_strong)

@@ -42,6 +42,8 @@ class OperationReader {
  private:
   void finish() {
     if (request_.verb == KeyVerb::add) finish_add();
+    if (has_json_value_ && request_.verb == KeyVerb::put && request_.fields.content_type.empty())
+      request_.fields.content_type = "application/json";
     if (request_.verb != KeyVerb::get && bad_meta_) note(std::move(bad_meta_));
     note(finish_fields(request_.fields));
     if (keys_ > 1 || values_ > 1)
@@ -62,6 +64,10 @@ class OperationReader {
     if (tree_.is_string(member)) return read_text(name, text.substr(1, text.size() - 2));
     if (text == "null") return;
     if (name == "meta" && tree_.is_object(member)) return read_meta_object(member);
+    if (name == "value" && !tree_.is_scalar(member)) {
+      has_json_value_ = true;
+      return set_value(text);
+    }
     const bool is_flag = text == "true" || text == "false";
     if (name == "by" && !is_flag && tree_.is_scalar(member))
       return read_text(name, text == "-0" ? "0" : text);
@@ -176,7 +182,7 @@ class OperationReader {
   KeyRequest& request_ = item_.request;
   std::string name_buffer_, decoded_;
   std::optional<Problem> bad_meta_;  // matters only to writes, and "op" may come last
-  bool has_verb_ = false;
+  bool has_verb_ = false, has_json_value_ = false;
   unsigned keys_ = 0, values_ = 0;
 };
 

@@ -150,7 +150,7 @@ std::string read_field_operand(JsonReader& reader) {
 /// A member that the operations of transactions share with those of batches. Unlike a batch, a
 /// transaction rejects one that has another JSON type or does not apply.
 struct TxnMember {
-  enum class Type : std::uint8_t { text, flag, ttl, amount };
+  enum class Type : std::uint8_t { text, value, flag, ttl, amount };
 
   const char* name;
   Type type;
@@ -169,7 +169,7 @@ constexpr auto txn_members = [] {
   return std::to_array<TxnMember>({
       {"key", text, {yes, yes, yes, yes, yes, yes}},
       {"key_base64", text, {yes, yes, yes, yes, yes, yes}},
-      {"value", text, {no, yes, yes, no, no, yes}},
+      {"value", value, {no, yes, yes, no, no, yes}},
       {"value_base64", text, {no, yes, yes, no, no, yes}},
       {"ttl", ttl, {no, yes, yes, yes, no, yes}},
       {"content_type", text, {no, yes, no, no, no, no}},
@@ -186,6 +186,8 @@ using TxnMembers = std::map<std::string_view, JsonTree::Node>;
 /// What `json` should have been; null if it has the type.
 const char* expected_instead(TxnMember::Type type, std::string_view json, bool is_decimal) {
   if (type == TxnMember::Type::text) return json.starts_with('"') ? nullptr : "a string";
+  if (type == TxnMember::Type::value)
+    return json.find_first_of("\"{[") == 0 ? nullptr : "a string, an object or an array";
   if (type == TxnMember::Type::flag)
     return json == "true" || json == "false" ? nullptr : "true or false";
   std::string buffer;

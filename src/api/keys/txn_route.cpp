@@ -3,6 +3,7 @@
 #include "api/data/retry_check.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/json_body.hpp"
+#include "api/http/request_recorder.hpp"
 #include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
 #include "api/keys/txn_json.hpp"
@@ -115,7 +116,7 @@ Task<HttpResponse> run_txn(Call call) {
   txn->caller = strong_caller(call);
   const std::optional<std::string> warning = first_patch_warning(*txn);
   Reservation memory(call.services.read_budget, txn_demand(call, *txn));
-  if (!memory.granted()) co_await memory.wait(target->deadline);
+  if (!memory.granted()) co_await wait_for_memory(call, memory, target->deadline);
   if (!memory.granted()) co_return problem_response(problem_of(too_much_unsent()), call.asked);
   const bool keyed_write = !txn->idempotency_key.empty() && strong::traits_of(*txn).writes;
   const Instant deadline = target->deadline;

@@ -29,7 +29,7 @@ Checked<unsigned> read_locks_limit(const Call& call) {
 template <class Answer>
 Task<strong::Outcome<Answer>> recorded(const Call& call, kv::Operation operation,
                                        Task<strong::Outcome<Answer>> task) {
-  const OperationTimer timer(call.services, call.request.received);
+  const OperationTimer timer(call, call.request.received);
   const kv::KeyName name{call.name.bucket, ""};
   strong::Outcome<Answer> outcome = co_await std::move(task);
   timer.record(operation, name, operation_status(outcome));

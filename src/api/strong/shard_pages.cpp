@@ -42,7 +42,7 @@ Task<Checked<kv::Listing>> read_shard_values(strong::Service& service, bool snap
                                              kv::List list) {
   strong::Target target{list.bucket, list.deadline};
   strong::List range{list.prefix, list.start, list.end,    list.limit,
-                     true,        snapshot,   list.cursor, list.reverse};
+                     list.values, snapshot,   list.cursor, list.reverse};
   strong::Outcome<strong::Listing> page =
       co_await service.list(std::move(target), std::move(range));
   if (!page) co_return problem_of(page.error());
@@ -50,7 +50,8 @@ Task<Checked<kv::Listing>> read_shard_values(strong::Service& service, bool snap
   listing.more = page->more;
   listing.cursor = std::move(page->cursor);
   for (strong::Listed& item : page->items)
-    listing.items.push_back({std::move(item.key), 1, found_value(std::move(item.value), 0)});
+    listing.items.push_back(
+        {std::move(item.key), 1, found_value(std::move(item.value), 0), item.size});
   co_return listing;
 }
 

@@ -3,6 +3,7 @@
 #include "api/data/kv_terms.hpp"
 #include "api/http/access_gate.hpp"
 #include "api/http/routes.hpp"
+#include "api/usage/account.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -44,10 +45,12 @@ std::vector<std::string> keys_of(const strong::Txn& txn) {
 Task<strong::Outcome<strong::TxnResult>> await_recorded(
     const Call& call, kv::Operation operation, std::vector<std::string> keys,
     Task<strong::Outcome<strong::TxnResult>> executing) {
-  const OperationTimer timer(call.services, call.request.received);
+  const OperationTimer timer(call, call.request.received);
   strong::Outcome<strong::TxnResult> outcome = co_await std::move(executing);
   kv::KeyName name{call.name.bucket, keys.empty() ? std::string() : std::move(keys.front())};
   timer.record(operation, name, operation_status(outcome));
+  if (RequestProfile* const profile = profile_of(call.request.head); profile && !keys.empty())
+    profile->operations += keys.size() - 1;
   for (std::size_t i = 1; i < keys.size(); ++i) {
     name.key = std::move(keys[i]);
     call.services.recorder.note_key(name);

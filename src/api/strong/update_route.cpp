@@ -12,6 +12,7 @@
 #include "api/strong/strong_call.hpp"
 #include "api/strong/update_candidates.hpp"
 #include "api/strong/update_json.hpp"
+#include "api/usage/account.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -87,9 +88,13 @@ class UpdateRun {
   bool has_pages() const { return !query_.cursor.empty(); }
 
   Task<void> read_candidates() {
-    const OperationTimer timer(call_.services);
+    const OperationTimer timer(call_);
     Checked<kv::QueryPage> page = co_await index_.read(query_, target_.deadline);
     timer.record(kv::Operation::scan, {target_.bucket, ""}, operation_status(page));
+    if (RequestProfile* const profile = profile_of(call_.request.head)) {
+      profile->subject().query = request_.candidates;
+      if (page) profile->examined += page->examined;
+    }
     if (!page) {
       result_.stopped = page.error();
       co_return;
@@ -140,7 +145,7 @@ class UpdateRun {
   Task<void> change(std::string key) {
     // A patch can move its key to a later page.
     if (std::ranges::count(result_.items, key, &kv::QueryMatch::key) > 0) co_return;
-    const OperationTimer timer(call_.services);
+    const OperationTimer timer(call_);
     strong::Txn txn = transaction_for(key);
     const strong::Outcome<strong::TxnResult> outcome =
         co_await call_.services.strong.execute(target_, std::move(txn));
@@ -194,7 +199,7 @@ Task<HttpResponse> run_update(Call call) {
   UpdateRun update(call, *std::move(target), *std::move(request));
   if (const auto denied = update.authorize()) co_return problem_response(*denied, call.asked);
   Reservation memory(call.services.read_budget, demand);
-  if (!memory.granted()) co_await memory.wait(halfway);
+  if (!memory.granted()) co_await wait_for_memory(call, memory, halfway);
   // Once keys have changed, the response can no longer be refused.
   if (!memory.granted() || call.unsent.full())
     co_return problem_response(problem_of(too_much_unsent()), call.asked);

@@ -1,6 +1,7 @@
 // What requests are charged to: the accounts of their user and their bucket.
 #pragma once
 
+#include "api/usage/request_profile.hpp"
 #include "base/work_class.hpp"
 #include "kv/flow/door.hpp"
 #include "runtime/clock.hpp"
@@ -60,6 +61,7 @@ struct RequestAccounts : HttpHandlerState {
   std::shared_ptr<Account> bucket{};  ///< Null unless the path names a bucket's data.
   std::shared_ptr<Account> tenant{};  ///< Null unless admission control applies.
   std::shared_ptr<security::RateLimiter> byte_limiter{};
+  RequestProfile profile{};
   bool open = false;  ///< The response has not been counted yet.
 
   void charge_bytes(std::uint64_t received, std::uint64_t sent, const Clock& clock) const {
@@ -79,6 +81,12 @@ struct RequestAccounts : HttpHandlerState {
 inline RequestAccounts* accounts_of(const HttpHead& head) {
   auto* const accounts = static_cast<RequestAccounts*>(head.handler_state.get());
   return accounts != nullptr && accounts->open ? accounts : nullptr;
+}
+
+/// Null if the request is not metered.
+inline RequestProfile* profile_of(const HttpHead& head) {
+  RequestAccounts* const accounts = accounts_of(head);
+  return accounts != nullptr ? &accounts->profile : nullptr;
 }
 
 }  // namespace ouro::api

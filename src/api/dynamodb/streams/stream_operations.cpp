@@ -3,6 +3,7 @@
 #include "api/dynamodb/streams/stream_json.hpp"
 #include "api/dynamodb/streams/stream_records.hpp"
 #include "api/dynamodb/tables/table_catalog.hpp"
+#include "api/http/request_recorder.hpp"
 #include "api/http/reservation.hpp"
 #include "api/strong/strong_call.hpp"
 #include "dynamodb/value.hpp"
@@ -79,7 +80,7 @@ bool may_have_shard(const Context& context, const cluster::TableStream& stream,
 
 Task<Expected<strong::StreamPage>> read_stream_page(const Context& context, unsigned shard,
                                                     strong::StreamCall request) {
-  const OperationTimer timer(context.services(), context.call.request.received);
+  const OperationTimer timer(context.call, context.call.request.received);
   auto reading = context.services().strong.read_stream(context.target(), {shard}, request);
   auto pages = co_await std::move(reading);
   if (request.limit > 0)
@@ -184,7 +185,7 @@ Task<Expected<std::string>> get_records(Context& context) {
 
   Reservation memory(with.read_budget, {ReadDemand::Kind::watch, iterator.table, request->limit,
                                         2 * dynamodb::item_size_max, strong::listing_bytes_max});
-  if (!memory.granted()) co_await memory.wait(context.deadline());
+  if (!memory.granted()) co_await wait_for_memory(context.call, memory, context.deadline());
   if (!memory.granted()) co_return ApiError(problem_of(too_much_unsent()));
   const strong::StreamCall read{iterator.stream, iterator.shard.depth, iterator.from,
                                 request->limit};

@@ -32,6 +32,9 @@ void hide_key_names(std::string_view name, NodeDocument& document, const Caller&
   const char* const list = name == "slow" ? "requests" : "keys";
   if (name != "anti-entropy" && own.contains(list))
     for (Json& entry : own[list]) {
+      // Field names are content, and a query covers more keys than the one that its entry names.
+      if (!caller.may_bucket(Verb::read, entry.value("bucket", "")) && entry.erase("fields") > 0)
+        entry["redacted"] = true;
       if (may_see_key(entry, caller)) continue;
       entry.erase("key");
       entry.erase("key_base64");

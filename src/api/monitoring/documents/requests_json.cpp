@@ -28,6 +28,15 @@ std::string slow_json(const std::vector<kv::SlowRequest>& slow) {
     add_key(entry, request.name);
     entry["time_us"] = std::chrono::duration_cast<std::chrono::microseconds>(request.time).count();
     entry["outcome"] = names_of(request.ended)[static_cast<std::size_t>(request.ended)];
+    entry["method"] = request.method;
+    entry["route"] = request.route;
+    entry["status"] = request.status;
+    entry["request_id"] = request.request_id;
+    if (!request.fields.empty()) entry["fields"] = request.fields;
+    request.for_each_detail([&entry](const char* name, const auto& value) { entry[name] = value; });
+    for (const auto& [name, stage] : kv::journey_stages)
+      if (const auto time = request.stages.*stage / std::chrono::microseconds(1); time > 0)
+        entry["stages_us"][std::string(name)] = time;
     requests.push_back(std::move(entry));
   }
   return dump_json(Json{{"requests", std::move(requests)}});

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <unordered_set>
 #include <utility>
 
@@ -298,6 +299,16 @@ void Filter::ignore_case_of(std::span<const std::string> path) {
     for (ScalarTest& test : condition.tests) test.compile(true);
     if (condition.excluded) condition.excluded->compile(true);
   }
+}
+
+std::vector<const PathCondition*> Filter::all_conditions() const {
+  std::vector<const PathCondition*> all;
+  all.reserve(conditions.size());
+  for (const PathCondition& condition : conditions) all.push_back(&condition);
+  for (const std::vector<Filter>& options : alternatives)
+    for (const Filter& option : options)
+      std::ranges::copy(option.all_conditions(), std::back_inserter(all));
+  return all;
 }
 
 std::string Filter::canonical_form() const {

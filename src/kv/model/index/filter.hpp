@@ -66,6 +66,9 @@ struct Filter {
   /// Makes all conditions on `path` ignore letter case.
   void ignore_case_of(std::span<const std::string> path);
 
+  /// `conditions`, and those of all alternatives.
+  std::vector<const PathCondition*> all_conditions() const;
+
   /// Equal for filters that differ only in notation.
   std::string canonical_form() const;
 };

@@ -96,6 +96,15 @@ Result<JsonPath> parse_path(std::string_view dotted) {
                    "backslash only before a dot, a minus or a backslash in a name"};
 }
 
+std::string join_path(const JsonPath& path) {
+  std::string dotted;
+  for (const std::string& name : path) {
+    if (!dotted.empty()) dotted += '.';
+    for (const char c : name) dotted.append(c == '.' || c == '\\' ? "\\" : "").push_back(c);
+  }
+  return dotted;
+}
+
 std::size_t shared_names(std::span<const std::string> a, std::span<const std::string> b) {
   return static_cast<std::size_t>(std::ranges::mismatch(a, b).in1 - a.begin());
 }

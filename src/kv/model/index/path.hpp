@@ -25,6 +25,9 @@ JsonPath split_path(std::string_view dotted);
 /// dot, a minus or a backslash.
 Result<JsonPath> parse_path(std::string_view dotted);
 
+/// The inverse of split_path().
+std::string join_path(const JsonPath& path);
+
 /// The number of names with which both paths begin.
 std::size_t shared_names(std::span<const std::string> a, std::span<const std::string> b);
 

@@ -164,14 +164,15 @@ Result<client::Answer> verified_overview(client::Client& client, const Reach& re
   }
 }
 
-/// The advice already covers nodes that are down, and requests that fail.
+/// Unless the cluster is healthy, its advice already explains all states but "behind".
 void look_at_replication(const Json& overview, Findings& findings) {
   const std::string state = replication_state(overview);
   const Json health = overview.value("health", Json::object());
-  if (state == "behind" || state == "rebuilding" || state == "unknown")
+  const bool healthy = health.value("status", "") == "healthy";
+  if (state == "behind" || (healthy && (state == "rebuilding" || state == "unknown")))
     findings.push_back(
         {Grade::warning, overview.at("replication").value("sentence", ""), "ouro repair status"});
-  else if (health.value("status", "") == "healthy")
+  else if (healthy)
     findings.push_back({Grade::fine, health.value("sentence", "the cluster is healthy")});
 }
 

@@ -170,7 +170,9 @@ class DiskModel {
     std::int64_t behind = 0;
     while (behind < ahead_pages_max && cache_.contains({access.inode, first - behind - 1}))
       ++behind;
-    read_ahead(access, first, access.end, behind > access.end - first ? behind : 0);
+    // More at once could evict its own beginning.
+    const std::int64_t end = std::min(access.end, first + request_pages_max);
+    read_ahead(access, first, end, behind > end - first ? behind : 0);
   }
 
   /// Loads from `first` to `pages` beyond `window`. Reading `window` then starts the next load.

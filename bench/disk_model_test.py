@@ -56,6 +56,9 @@ class Model(unittest.TestCase):
         self.assertEqual(counts.read_bytes, 4 << 20)
         self.assertLess(counts.reads, 40)
 
+    def test_a_read_that_exceeds_the_cache_reads_each_page_once(self) -> None:
+        self.assertEqual(run("os.pread(file, 4 * MIB, 0)", Volume(cache_bytes=1 << 20)).read_bytes, 4 << 20)
+
     def test_a_range_waits_only_for_its_own_started_writes(self) -> None:
         started = "os.write(file, bytes(2 * MIB)); sync_range(0, MIB, BEFORE | WRITE); "
         self.assertEqual(run(started + "sync_range(MIB, 0, BEFORE | AFTER)", NEVER).writes, 4)

@@ -1,5 +1,6 @@
 #include "tests/node/saturating_tenant.hpp"
 
+#include "runtime/loop_queue.hpp"
 #include "sim/run.hpp"
 
 #include <nlohmann/json.hpp>
@@ -18,6 +19,24 @@ constexpr const char* flood_served = "a healthy cluster serves a saturating tena
 
 constexpr unsigned flood_bursts = 3, flood_clients = 12;
 constexpr Duration flood_job_time = std::chrono::milliseconds(20);
+constexpr Duration flood_step_time = std::chrono::milliseconds(2);
+
+void set_step_times(sim::Machine& machine, Duration time) {
+  for (std::size_t loop = 0; machine.running() && loop < machine.options().loops; ++loop)
+    machine.world().loop(loop).queue().set_step_time(time);
+}
+
+void slow_down(sim::Machine& machine) {
+  set_step_times(machine, flood_step_time);
+  machine.lane_timing().most = std::max(machine.lane_timing().most, flood_job_time);
+}
+
+/// A disk that the nemesis has slowed stays slow.
+void restore_speed(sim::Machine& machine) {
+  set_step_times(machine, Duration());
+  if (machine.lane_timing().most == flood_job_time)
+    machine.lane_timing().most = machine.options().lane_timing.most;
+}
 
 }  // namespace
 
@@ -55,10 +74,7 @@ Task<void> SaturatingTenant::work(const sim::Nemesis& nemesis, Instant end) {
 }
 
 Task<void> SaturatingTenant::burst() {
-  for (const NodeId node : cluster_.nodes()) {
-    Duration& most = cluster_.machine(node).lane_timing().most;
-    most = std::max(most, flood_job_time);
-  }
+  for (const NodeId node : cluster_.nodes()) slow_down(cluster_.machine(node));
   std::vector<SimTransport::Running> clients(flood_clients);
   for (SimTransport::Running& client : clients) {
     const bool takes_several_steps = random_.one_in(2 * flood_clients);
@@ -66,12 +82,7 @@ Task<void> SaturatingTenant::burst() {
   }
   for (const SimTransport::Running& client : clients)
     while (!client->has_value()) co_await transport_.delay(flood_job_time);
-  for (const NodeId node : cluster_.nodes()) {
-    sim::Machine& machine = cluster_.machine(node);
-    Duration& most = machine.lane_timing().most;
-    if (most == flood_job_time)
-      most = machine.options().lane_timing.most;  // else the nemesis set it
-  }
+  for (const NodeId node : cluster_.nodes()) restore_speed(cluster_.machine(node));
 }
 
 // Each key is written once, and is its own value.

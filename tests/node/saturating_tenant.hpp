@@ -15,8 +15,8 @@
 
 namespace ouro::node {
 
-/// Sends bursts of concurrent batches and scans. Simulated CPUs are infinitely fast, so it slows
-/// the disks meanwhile: queues then last at little cost. Borrows its arguments.
+/// Sends bursts of concurrent batches and scans. It slows the event loops and the disks meanwhile,
+/// so that few requests make lasting queues. Borrows its arguments.
 class SaturatingTenant {
  public:
   /// It takes part in one seed of eleven, and otherwise does nothing.

@@ -33,6 +33,7 @@ suites += {'api': [
     'origin_test.cpp',
     'overload_test.cpp',
     'overview_test.cpp',
+    'replication_test.cpp',
     'preconditions_test.cpp',
     'property_edit_test.cpp',
     'read_only_test.cpp',

@@ -56,7 +56,11 @@ struct Scene {
     view.members.back().since = Instant(60s);
     parts.liveness = std::make_shared<const cluster::LivenessView>(view);
   }
-  json document() const { return json::parse(overview_json(parts)); }
+  json document() const {
+    OverviewParts all = parts;
+    update_findings(all);
+    return json::parse(overview_json(all));
+  }
 };
 
 TEST_CASE("the overview has each node's own numbers, and null for those that did not answer") {
@@ -91,6 +95,19 @@ TEST_CASE("hints of all nodes add up by target; the oldest counts") {
   CHECK(hints["bytes"] == 70);
   CHECK(hints["oldest_seconds"] == 4);
   CHECK(hints["targets"]["n2"]["count"] == 7);
+}
+
+TEST_CASE("one late report does not change the verdict, but a lasting silence does") {
+  Scene scene;
+  OverviewParts& parts = scene.parts;
+  const MemberFindings current{.arcs = {.arc_count = parts.view->ring().arc_count()}};
+  for (NodeDocument& each : parts.vitals) each = {each.node, 1, vitals_json({}, "{}", current), ""};
+  update_findings(parts);
+  parts.vitals[1] = {"n2", 0, "", "timeout"};
+  parts.now += 4s;
+  CHECK(scene.document()["replication"]["state"] == "full");
+  parts.now += 2s;
+  CHECK(scene.document()["replication"]["state"] == "unknown");
 }
 
 TEST_CASE("a dead node leaves its arcs with a quorum, and is named with how long it is gone") {
@@ -217,6 +234,7 @@ TEST_CASE("a shard is critical once most of its voters are down, stalled or with
     shard.voters = {NodeId(1), NodeId(2), NodeId(3)};
   state.strong["s"] = bucket;
   scene.parts.state = std::make_shared<const cluster::State>(state);
+  scene.parts.view = std::make_shared<const cluster::View>(cluster::view_of(state));
   const auto outage = [&scene] {
     const json document = scene.document();
     for (const json& advice : document["advice"])

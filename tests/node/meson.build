@@ -105,4 +105,5 @@ suites += {'node': [
     'repair_scope_test.cpp',
     'bystander.cpp',
     'bystander_sim_test.cpp',
+    'verdict_sim_test.cpp',
   ), [random_runs, json]]}

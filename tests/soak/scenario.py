@@ -18,6 +18,7 @@ from mirrors import TIMEOUT_SECONDS, Mirror, following
 from report import in_parallel
 from schedule import HOME
 from trigger import Trigger
+from verdict import VerdictAudit
 
 BACKUP_PAUSE = 60
 CALLS_MIN = 10
@@ -53,13 +54,15 @@ class Scenario:
         self.check_data()  # measures the live data
         with following(cluster, mirrors):
             peak_disk = "peak disk", lambda: self.report.check("peak disk", self.disk_problems()), 5
-            with cluster.repeating(*self.workloads(), self.backup_job(), peak_disk):
+            audit = VerdictAudit(cluster)
+            with cluster.repeating(*self.workloads(), self.backup_job(), peak_disk, ("the verdict", audit.step, 1)):
                 self.report.guard("all rounds run", self.run_rounds)
             cluster.round = None
             if not self.backups.completed:
                 self.backups.step()
             self.report.say("the applications have stopped")
             self.check_mirrors(mirrors)
+        self.report.guard("the verdict is true", audit.finish)
         self.check_at_rest()
         self.check_full_outage(paused)
         self.check_restores(self.lose_cluster())

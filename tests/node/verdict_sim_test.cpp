@@ -1,0 +1,239 @@
+// The replication verdict of /v1/overview, compared with what the replicas really have.
+#include "runtime/coroutine.hpp"
+#include "sim/nemesis.hpp"
+#include "tests/node/check_log.hpp"
+#include "tests/node/disk_faults.hpp"
+#include "tests/node/sim_transport.hpp"
+#include "tests/support/catch.hpp"
+#include "tests/support/seeds.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <array>
+#include <deque>
+#include <iostream>
+#include <string>
+#include <vector>
+
+namespace ouro::node::verdict_sim_test {
+namespace {
+
+using namespace std::chrono_literals;
+using nlohmann::json;
+
+constexpr NodeId n1{1}, n3{3};
+/// How long the verdict may take to notice a missing write or failing requests.
+constexpr Duration notice_time = 15s;
+constexpr const char* full_check = "fully replicated: every replica has the older writes";
+constexpr const char* available_check = "available: requests succeed";
+
+/// A cluster with the eventual bucket "e" and the strong bucket "s", as n1 reports it.
+struct Observed {
+  explicit Observed(std::uint64_t seed, const SimClusterOptions& options = {})
+      : cluster(seed, options) {
+    REQUIRE(cluster.wait(60s, [this] {
+      return ask("PUT", "/v1/buckets/s", R"({"conflict":"strong","shards":2})").status / 100 == 2;
+    }));
+    REQUIRE(becomes(options.nodes < 3 ? "few_replicas" : "full"));
+  }
+
+  consistency::RestResponse ask(const char* method, const std::string& target,
+                                const std::string& body = "") {
+    return transport.ask(0, {method, target, body});
+  }
+  json overview() { return json::parse(ask("GET", "/v1/overview").body, nullptr, false); }
+  /// Empty if the node does not respond.
+  std::string state() {
+    const json all = overview();
+    return all.contains("replication") ? all["replication"].value("state", "") : "";
+  }
+  bool becomes(const std::string& wanted) {
+    for (int look = 0; look < 120 && state() != wanted; ++look) pass(500ms);
+    return state() == wanted;
+  }
+  void pass(Duration time) { cluster.scheduler().run_for(time); }
+  void control_repairs(const std::string& action) {
+    ask("POST", "/v1/hints/" + action, "{}");
+    ask("POST", "/v1/anti-entropy/" + action, "{}");
+  }
+  /// Asks each replica for its copy, which repairs nothing.
+  bool is_on_all_replicas(const std::string& key) {
+    const json report = json::parse(ask("GET", "/v1/debug/key/e/" + key).body, nullptr, false);
+    return !report.contains("replicas") ||
+           std::ranges::none_of(report["replicas"], [](const json& copy) {
+             return copy["role"] == "primary" && copy.contains("live") && copy["live"].empty();
+           });
+  }
+
+  SimCluster cluster;
+  SeededRandom random{1};
+  SimTransport transport{cluster};
+};
+
+/// Writes new keys through n1, and retries each until it is acknowledged.
+struct Writer {
+  struct Write {
+    std::string key, value;
+    Instant at;
+  };
+
+  Task<void> run(Observed& at, Instant end, Duration pause = 700ms) {
+    for (unsigned number = 0; at.cluster.clock().now() < end;) {
+      const std::string key = std::to_string(number);
+      std::string value(24, ' ');  // random, so that compression does not hide it on the disk
+      for (char& byte : value) byte = static_cast<char>(at.random.next());
+      consistency::RestRequest put("PUT", "/v1/kv/" + bucket + "/" + key, value);
+      const consistency::RestResponse response = co_await at.transport.send(0, std::move(put));
+      if (response.status / 100 == 2) {
+        succeeded = at.cluster.clock().now();
+        unchecked.push_back({key, value, succeeded});
+        ++number;
+      }
+      co_await at.transport.delay(pause);
+    }
+  }
+
+  std::string bucket;
+  std::deque<Write> unchecked{};
+  Instant succeeded{};
+};
+
+void check_writes(Observed& at, Writer& writer, Instant before, CheckLog& log) {
+  for (; !writer.unchecked.empty() && writer.unchecked.front().at < before;
+       writer.unchecked.pop_front()) {
+    const Writer::Write write = writer.unchecked.front();
+    const auto has_it = [&](NodeId node) { return at.cluster.has_on_disk(node, write.value); };
+    log.expect(writer.bucket == "e" ? at.is_on_all_replicas(write.key)
+                                    : std::ranges::count_if(at.cluster.nodes(), has_it) >= 3,
+               full_check, writer.bucket + "/" + write.key);
+  }
+}
+
+/// With `paused`, replicas that have missed writes stay behind.
+void audit(Observed& at, std::array<Writer, 2>& writers, Duration time, bool paused,
+           CheckLog& log) {
+  const Clock& clock = at.cluster.clock();
+  Instant available_since = clock.now();
+  for (const Instant end = clock.now() + time; clock.now() < end; at.pass(1s)) {
+    if (paused) at.control_repairs("pause");  // again, because a restart ends the pause
+    const Instant asked = clock.now();
+    const std::string state = at.state();
+    log.count(state);
+    if (state.empty() || state == "unavailable") available_since = clock.now();
+    for (Writer& writer : writers) {
+      if (asked - available_since > notice_time)
+        log.expect(asked - writer.succeeded <= notice_time, available_check,
+                   writer.bucket + " while " + state);
+      if (state == "full") check_writes(at, writer, asked - notice_time, log);
+    }
+  }
+}
+
+TEST_CASE("the verdict agrees with the replicas and the requests under random faults",
+          "[verdict]") {
+  Seeds seeds(100, 6);
+  CheckCounts checks;
+  for (const std::uint64_t seed : seeds) {
+    CAPTURE(seed);
+    SimClusterOptions options{.nodes = seed % 3 == 0 ? 5U : 3U, .loops = 1 + seed / 4 % 2};
+    if (seed % 4 < 2) options.hints.bytes = 0;
+    Observed at(seed, options);
+    SimCluster& cluster = at.cluster;
+    CheckLog log(cluster.clock());
+    std::array<Writer, 2> writers{{{"e"}, {"s"}}};
+    const Instant end = cluster.clock().now() + 80s;
+    const auto eventual = at.transport.start(writers[0].run(at, end));
+    const auto strong = at.transport.start(writers[1].run(at, end));
+    sim::Nemesis nemesis(cluster.scheduler(), cluster.network(), cluster, cluster.nodes(), seed,
+                         {.calm_most = 15s, .trouble_most = 25s, .max_down = 2, .never = {}});
+    const DiskProbe disk{cluster, n3};
+    if (seed % 5 == 0) {
+      nemesis.spare(n3);
+      disk.leave_free(0);
+    }
+    audit(at, writers, 45s, seed % 2 == 0, log);
+    nemesis.heal();
+    clear_disk_faults(disk);
+    audit(at, writers, end - cluster.clock().now(), seed % 2 == 0, log);
+    at.transport.await(eventual);
+    at.transport.await(strong);
+    at.control_repairs("resume");
+    const bool healed = at.becomes("full");
+    log.expect(healed, "it becomes fully replicated", at.overview()["replication"].dump());
+    for (Writer& writer : writers) check_writes(at, writer, end - notice_time, log);
+    checks += log.counts();
+    seeds.report(seed, log.violations(), nemesis.log());
+  }
+  if (seeds.is_replay()) std::cout << checks.summary();
+  CHECK(checks.of(full_check) > 0);
+  if (seeds.suffice_for("verdict: every state occurs", 40))
+    CHECK(checks.missing({available_check, "behind", "down", "unknown", "unavailable"}) == "");
+}
+
+TEST_CASE("a busy healthy cluster stays fully replicated", "[verdict]") {
+  Observed at(1, {.nodes = 5, .loops = 2});
+  at.cluster.network().set_quality({.least = 5ms, .most = 40ms});
+  const Instant end = at.cluster.clock().now() + 20s;
+  std::vector<Writer> writers(8, {"e"});
+  writers[0].bucket = writers[1].bucket = "s";
+  std::vector<SimTransport::Running> running;
+  running.reserve(writers.size());
+  for (Writer& writer : writers) running.push_back(at.transport.start(writer.run(at, end, 30ms)));
+  for (; at.cluster.clock().now() < end; at.pass(300ms)) CHECK(at.state() == "full");
+  for (const SimTransport::Running& each : running) at.transport.await(each);
+  for (const Writer& writer : writers) CHECK(writer.unchecked.size() > 50);
+}
+
+TEST_CASE("a replica that lacks a write without a hint is behind until it has it", "[verdict]") {
+  Observed at(1, {.hints = {.bytes = 0}});
+  const DiskProbe first{at.cluster, n1};
+  CHECK(first.says("/metrics", "ouro_cluster_replication{state=\"unknown\"} 1"));
+  at.control_repairs("pause");
+  at.cluster.kill(n3);
+  REQUIRE(at.ask("PUT", "/v1/kv/e/k", "v").status / 100 == 2);
+  REQUIRE(at.becomes("down"));
+  at.pass(5s);
+  at.cluster.start(n3);
+  for (int i = 0; i < 100; ++i, at.pass(20ms)) at.control_repairs("pause");
+  at.pass(20s);
+  REQUIRE_FALSE(at.is_on_all_replicas("k"));
+  CHECK(at.overview()["replication"]["sentence"] ==
+        "All 16 arcs are available. n3 is catching up on 1 arc.");
+  CHECK(first.says("/metrics", "ouro_cluster_replication{state=\"behind\"} 1"));
+  at.control_repairs("resume");
+  CHECK(at.becomes("full"));
+  CHECK(at.is_on_all_replicas("k"));
+}
+
+TEST_CASE("a disk that was rolled back is not fully replicated until it has caught up",
+          "[verdict]") {
+  Observed at(1);
+  const NodeId snapshot = at.cluster.add_machine();
+  at.cluster.kill(n3);
+  at.cluster.copy_disk(n3, snapshot);
+  at.cluster.start(n3);
+  at.pass(5s);
+  REQUIRE(at.ask("PUT", "/v1/kv/e/k?pw=3", "v").status / 100 == 2);
+  at.pass(5s);
+  at.cluster.kill(n3);
+  at.cluster.copy_disk(snapshot, n3);
+  at.cluster.start(n3);
+  unsigned lacked = 0;
+  for (int look = 0; look < 200; ++look, at.pass(50ms)) {
+    const json replication = at.overview()["replication"];
+    if (at.is_on_all_replicas("k")) continue;
+    ++lacked;
+    CHECK(replication["arcs"]["state"] != "full");
+  }
+  CHECK(lacked > 0);
+  CHECK(at.becomes("full"));
+}
+
+TEST_CASE("a single node is not fully replicated", "[verdict]") {
+  Observed at(1, {.nodes = 1});
+  CHECK(at.overview()["health"]["sentence"] == "All 16 arcs are available, with only 1 replica.");
+}
+
+}  // namespace
+}  // namespace ouro::node::verdict_sim_test

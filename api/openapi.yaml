@@ -2884,7 +2884,7 @@ components:
         user_agent: { type: string }
         request_id: { type: string }
         trace: { type: string, description: A traceparent. }
-        stages_us: { type: object, additionalProperties: { type: integer }, description: "Time by stage. queue lasts until the first operation began, and coordinate until the last one ended. The others are parts of these: fair_share, memory, replica and storage." }
+        stages_us: { type: object, additionalProperties: { type: integer }, description: "Time by stage. queue lasts until the first operation began, and coordinate until the last one ended. The others are parts of these: fair_share, memory, read_pool, replica and storage." }
         redacted: { type: boolean, description: Something that the user may not see was removed. }
     ReplicationState:
       description: The first that applies. A partition is an arc or a shard. "few_replicas" means that all replicas are current, but there is only one, or fewer than n.

@@ -3,6 +3,9 @@
 
 #include "base/function.hpp"
 
+#include <chrono>
+#include <utility>
+
 namespace ouro {
 
 using Job = UniqueFunction<void()>;
@@ -17,6 +20,14 @@ class Lane {
  public:
   virtual ~Lane() = default;
   virtual void post(Job job) = 0;
+
+  // A lane that schedules its jobs (runtime/read_pool.hpp) overrides these.
+  /// Posts the rest of work that has begun.
+  virtual void post_continuation(Job job) { post(std::move(job)); }
+  /// How long a job that is posted now would wait; zero if that is unknown.
+  virtual std::chrono::nanoseconds expected_wait() const { return {}; }
+  /// The lane for pages and other jobs that take much longer than a lookup.
+  virtual Lane& long_jobs() { return *this; }
 };
 
 }  // namespace ouro

@@ -3,7 +3,7 @@ hash_avx2 = static_library('hash_avx2', 'hash_avx2.cpp', include_directories: he
   build_by_default: false)
 
 base_library = static_library('base',
-  'base64.cpp', 'check.cpp', 'coding.cpp', 'file_system.cpp', 'hash.cpp', 'lane_pool.cpp', 'pages.cpp',
+  'base64.cpp', 'check.cpp', 'coding.cpp', 'file_system.cpp', 'hash.cpp', 'pages.cpp',
   'published.cpp', 'random.cpp', 'result.cpp', 'aead.cpp', 'keyring.cpp', 'sha256.cpp', 'sigv4.cpp', 'suggest.cpp', 'text.cpp',
   'decimal.cpp', 'json_numbers.cpp', 'query_totals.cpp', 'feature.cpp',
   include_directories: here, dependencies: [boost, xxhash, libcrypto], kwargs: private_archive,

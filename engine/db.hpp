@@ -51,6 +51,7 @@ struct Lookup {
   TableId table;
   std::string_view key;
   std::optional<SharedBytes> value;  ///< Set by get: a view that pins what holds it.
+  std::optional<ByteSlice> body{};   ///< Overrides ReadOptions::body.
 };
 
 struct ReadOptions {

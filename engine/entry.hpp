@@ -44,6 +44,8 @@ class EntryIterator {
   virtual bool valid() const = 0;
   virtual Entry entry() const = 0;
   virtual Status status() const = 0;
+  /// Asks the operating system for the separated values of the next entries. Requires valid().
+  virtual void request_values() const {}
 };
 
 }  // namespace ouro::engine

@@ -24,10 +24,6 @@ Task<Result<T>> on_lane(Lane& lane, Work work) {
   });
 }
 
-inline Error disk_too_late() {
-  return {ErrorCode::timeout, "timed out waiting for the disk: try again later"};
-}
-
 /// The same with a deadline and a bound. The job holds one unit of `queue` until it has run, even
 /// if its caller is gone. Error busy: no unit is free; timeout: as soon as the deadline passes,
 /// however long the lane is held up. A job that is reached later is skipped, or else a slow disk
@@ -37,9 +33,7 @@ template <class T, class Work>
 Task<Result<T>> on_lane(Lane& lane, const Semaphore& queue, Deadline deadline, Work work) {
   if (deadline.expired()) co_return disk_too_late();
   Semaphore::Permit permit = queue.try_acquire(1);
-  if (!permit.granted())
-    co_return Error{ErrorCode::busy,
-                    "too many requests are waiting for this node's disk: try again later"};
+  if (!permit.granted()) co_return disk_overloaded();
   auto in_time = [deadline, permit = std::move(permit), work = std::move(work)]() -> Result<T> {
     if (deadline.expired()) return disk_too_late();
     return work();

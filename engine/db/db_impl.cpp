@@ -274,7 +274,7 @@ Status DbImpl::get(std::span<Lookup> lookups, ReadOptions options) {
     if (held) kept = held->reading.share();
     held.reset();
   };
-  return look_up({present, config_.disk_ids, at_most, options, store_.partitions,
+  return look_up({present, config_.disk_ids, at_most, options, store_,
                   options.mode == ReadMode::blocking ? &keep : nullptr},
                  lookups);
 }

@@ -93,7 +93,8 @@ class DbIterator final : public Iterator {
     const ValuePointer pointer = value_pointer(entry_.value);
     entry_.value = pointer.head;
     if (view_.values == nullptr) return true;
-    if (!values_) values_ = std::make_unique<ValueScanner>(*view_.values, view_.mode);
+    if (!values_)
+      values_ = std::make_unique<ValueScanner>(*view_.values, view_.mode, entries_.get());
     const Result<std::string_view> value = values_->read(pointer);
     if (value)
       entry_.value = *value;

@@ -23,6 +23,7 @@ class LevelIterator final : public EntryIterator {
   bool valid() const override { return current_ && current_->valid(); }
   Entry entry() const override { return current_->entry(); }
   Status status() const override;
+  void request_values() const override { current_->request_values(); }
 
  private:
   void enter(std::size_t file);

@@ -53,6 +53,7 @@ class MergingIterator final : public EntryIterator {
 
   bool valid() const override { return valid_; }
   Entry entry() const override { return entries_[winner_]; }
+  void request_values() const override { sources_[winner_]->request_values(); }
 
   Status status() const override {
     if (failed_) return *failed_;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -46,6 +47,25 @@ void TableIterator::seek(std::string_view key, Sequence sequence) {
 void TableIterator::next() {
   check(valid());
   if (++at_ == block_->count()) enter(following());
+}
+
+void TableIterator::request_values() const {
+  constexpr std::size_t files_max = 8, bytes_max = 256 << 10;
+  std::map<std::uint64_t, Section> parts;  // one for each file, since files are in key order
+  std::uint64_t bytes = 0;
+  for (std::size_t i = at_; i < block_->count() && parts.size() < files_max; ++i) {
+    const Entry ahead = block_->entry(i);
+    if (ahead.kind != EntryKind::separated) continue;
+    const ValuePointer pointer = value_pointer(ahead.value);
+    Section& part = parts.try_emplace(pointer.file, Section{pointer.offset, 0}).first->second;
+    const std::uint64_t end = part.offset + part.size;
+    const std::uint64_t added = std::max(end, pointer.offset + pointer.stored_size) - end;
+    bytes += added;
+    if (bytes > bytes_max) break;
+    part.size += added;
+  }
+  for (const auto& [file, part] : parts)
+    if (part.size > 0) table_->request_values(file, part);
 }
 
 void TableIterator::skip_block() {

@@ -25,6 +25,7 @@ class TableIterator final : public EntryIterator {
   bool valid() const override { return block_ != nullptr; }
   Entry entry() const override { return block_->entry(at_); }
   Status status() const override;
+  void request_values() const override;
 
   /// After an error: on to the first entry behind the block that could not be read, for repair.
   /// An unreadable index takes all blocks of its partition with it.

@@ -312,6 +312,26 @@ void TableReader::prefetch_filter(const PointRead& read, std::size_t partition,
     __builtin_prefetch(&index->index);
 }
 
+bool TableReader::request_filter(std::size_t partition, Guard& guard) const {
+  const Section filter = map_.filter(partition);
+  if (filter.size == 0 || guard.peek<FilterPartition>(filter_slot(partition)) != nullptr)
+    return guard.peek<IndexPartition>(index_slot(partition)) == nullptr;
+  guard.release();
+  file_->read_ahead(filter.offset, filter.size);
+  return true;
+}
+
+void TableReader::request_index(std::size_t partition, Guard& guard) const {
+  if (!located_ || guard.peek<IndexPartition>(index_slot(partition)) != nullptr) return;
+  guard.release();
+  file_->read_ahead(map_.index(partition).offset, map_.index(partition).size);
+}
+
+void TableReader::request_values(std::uint64_t number, Section part) const {
+  const auto file = std::ranges::lower_bound(value_files_, number, {}, &ValueFile::number);
+  if (file != value_files_.end()) (*file)->read_ahead(part.offset, part.size);
+}
+
 Result<bool> TableReader::find_block(const PointRead& read, BlockId& id, Guard& guard) const {
   if (read.at_most < meta_.min_sequence || !covers(read.prefix)) return false;
   bool passed = false;

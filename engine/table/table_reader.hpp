@@ -127,6 +127,9 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
     return map_.find(read.prefix, read.key);
   }
   void prefetch_filter(const PointRead& read, std::size_t partition, Guard& guard) const;
+  /// These ask the operating system for what is not cached. The first returns false if both are.
+  bool request_filter(std::size_t partition, Guard& guard) const;
+  void request_index(std::size_t partition, Guard& guard) const;
   /// Sets `id.number` to the block of `id.partition` that would have the key. False if the table
   /// certainly has no version that the read may see.
   Result<bool> find_block(const PointRead& read, BlockId& id, Guard& guard) const;
@@ -146,6 +149,8 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   /// `options`.
   Result<SharedBytes> read_value(const ValuePointer& pointer, const ReadOptions& options,
                                  Guard& guard) const;
+  /// Asks the operating system for a part of one of value_files().
+  void request_values(std::uint64_t number, Section part) const;
 
   /// False if the table certainly has no version of the key. May wait for the disk; true if the
   /// filter cannot be read.

@@ -57,6 +57,7 @@ struct TableStore {
   /// removes it at once on that thread.
   std::function<void(const std::string& path)> discard;
 
+  mutable std::atomic<std::size_t> reading_groups{0};  ///< Grouped lookups that read files now.
   mutable HotCounter cache_hits, cache_misses;
   mutable HotCounter filter_skips;  ///< Files a lookup did not read because their filter said so.
 };

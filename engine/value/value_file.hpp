@@ -45,6 +45,9 @@ class ValueFile {
 
   /// The value as ReadOptions::body describes it. Reads only the chunks that `slice` touches.
   Result<SharedBytes> read(const ValuePointer& pointer, ByteSlice slice, ReadMode mode) const;
+  void read_ahead(std::uint64_t offset, std::uint64_t size) const {
+    file_->read_ahead(offset, size);
+  }
   /// Does not check the bytes.
   Status read_stored(std::uint64_t offset, std::span<char> into, ReadMode mode) const;
   /// Checks the chunk that was read from `offset`.

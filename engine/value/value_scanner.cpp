@@ -15,6 +15,16 @@ Result<ValueScanner::Window*> ValueScanner::window_of(std::uint64_t file) {
   return &window;
 }
 
+Status ValueScanner::read_file(const ValueFile& file, std::uint64_t offset,
+                               std::span<char> into) const {
+  if (entries_ != nullptr && mode_ == ReadMode::blocking) {
+    Status cached = file.read_stored(offset, into, ReadMode::cached);
+    if (cached || cached.error().code != ErrorCode::would_block) return cached;
+    entries_->request_values();
+  }
+  return file.read_stored(offset, into, mode_);
+}
+
 bool ValueScanner::read_ahead(Window& window, const ValuePointer& pointer) {
   constexpr std::size_t page = 4 << 10, window_max = 128 << 10;
   const std::size_t budget =
@@ -38,8 +48,7 @@ bool ValueScanner::read_ahead(Window& window, const ValuePointer& pointer) {
   const bool overlaps = pointer.offset >= window.offset && skipped < window.bytes.size();
   const std::size_t kept = overlaps ? window.bytes.copy(bytes.data(), bytes.size(), skipped) : 0;
   // The error may concern another value. If not, the exact read reports it.
-  if (!window.file->read_stored(pointer.offset + kept, std::span(bytes).subspan(kept), mode_))
-    return false;
+  if (!read_file(*window.file, pointer.offset + kept, std::span(bytes).subspan(kept))) return false;
   buffered_ = buffered_ - window.bytes.size() + bytes.size();
   window.offset = pointer.offset;
   window.bytes.swap(bytes);
@@ -59,8 +68,7 @@ Result<ValueScanner::Stored> ValueScanner::read_stored(const ValuePointer& point
         window.file.get(),
         std::string_view(window.bytes).substr(pointer.offset - window.offset, pointer.stored_size)};
   stored_.resize(pointer.stored_size);
-  if (Status got = window.file->read_stored(pointer.offset, stored_, mode_); !got)
-    return got.error();
+  if (Status got = read_file(*window.file, pointer.offset, stored_); !got) return got.error();
   return Stored{window.file.get(), stored_};
 }
 

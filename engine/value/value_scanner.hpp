@@ -3,6 +3,7 @@
 
 #include "base/file_system.hpp"
 #include "base/result.hpp"
+#include "engine/entry.hpp"
 #include "engine/table/table_store.hpp"
 #include "engine/value/value_file.hpp"
 
@@ -10,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -20,8 +22,10 @@ namespace ouro::engine {
 /// one thread at a time.
 class ValueScanner {
  public:
-  explicit ValueScanner(const TableStore& store, ReadMode mode = ReadMode::blocking)
-      : store_(store), mode_(mode) {}
+  /// `entries`, if any, is where the pointers come from. Its next values are read concurrently.
+  explicit ValueScanner(const TableStore& store, ReadMode mode = ReadMode::blocking,
+                        const EntryIterator* entries = nullptr)
+      : store_(store), mode_(mode), entries_(entries) {}
 
   /// The whole value.
   Result<std::string_view> read(const ValuePointer& pointer);
@@ -41,11 +45,13 @@ class ValueScanner {
   };
 
   Result<Window*> window_of(std::uint64_t file);
+  Status read_file(const ValueFile& file, std::uint64_t offset, std::span<char> into) const;
   /// False if the value is better read by itself.
   bool read_ahead(Window& window, const ValuePointer& pointer);
 
   const TableStore& store_;
   ReadMode mode_;
+  const EntryIterator* entries_;
   std::map<std::uint64_t, Window> windows_;
   std::size_t buffered_ = 0;  // in all windows
   std::string stored_, value_;

@@ -15,7 +15,7 @@ struct LookupView {
   std::span<const TableId> disk_ids;  ///< Position in Options::tables -> id on disk.
   Sequence at_most;
   const ReadOptions& options;
-  const PartitionCache& partitions;
+  const TableStore& store;
   const std::function<void()>* before_io;  ///< Called before each read from a file; may be null.
   mutable std::size_t bytes = 0;           ///< Counted against ReadOptions::bytes_max.
 };

@@ -50,7 +50,7 @@ void yield_to_foreground(LaneClass lane_class) {
 }  // namespace
 
 LaneClass lane_class(const std::string& name) {
-  for (const char* const background : {"flush", "list", "transfer", "scrub", "plan", "reclaim"})
+  for (const char* const background : {"flush", "transfer", "scrub", "plan", "reclaim"})
     if (name.starts_with(background)) return LaneClass::background;
   if (name.starts_with("merge")) return LaneClass::urgent;
   return name.starts_with("compact") ? LaneClass::bulk : LaneClass::foreground;

@@ -19,9 +19,9 @@ enum class LaneClass : std::uint8_t {
   urgent,      ///< Batch work that requests wait for: the process's nice value, slices of 20 ms.
 };
 
-/// By what its name begins with. "compact": bulk. "flush", "list", "transfer", "scrub" and "plan":
+/// By what its name begins with. "compact": bulk. "flush", "transfer", "scrub" and "plan":
 /// background, for writes stop for want of flushes long before they stop for want of compactions,
-/// and who asks for a list or a plan waits for it. "reclaim" holds up compaction, and is background
+/// and who asks for a plan waits for it. "reclaim" holds up compaction, and is background
 /// too. "merge": urgent.
 LaneClass lane_class(const std::string& name);
 

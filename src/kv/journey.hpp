@@ -22,6 +22,7 @@ struct Journey {
   Duration storage{};     ///< Reading or durably writing, where it was coordinated.
   Duration fair_share{};  ///< Waiting for its turn on the event loop.
   Duration memory{};      ///< Waiting for the memory of its response.
+  Duration read_pool{};   ///< Of a page: waiting for this node's read pool.
 };
 
 /// The durations of a Journey, by their names in /v1/slow and the log.
@@ -33,6 +34,7 @@ inline constexpr auto journey_stages =
         {"storage", &Journey::storage},
         {"fair_share", &Journey::fair_share},
         {"memory", &Journey::memory},
+        {"read_pool", &Journey::read_pool},
     });
 
 }  // namespace ouro::kv

@@ -21,7 +21,7 @@ class ManyKeys {
     Collaborators with;
     Coordinator& coordinator;  ///< Of single keys.
     engine::Db& db;
-    Lane& lane;             ///< For lists and watches alone.
+    Lane& lane;             ///< Runs jobs concurrently, in any order.
     std::uint64_t run = 0;  ///< Names this loop in this run of the node. Not 0.
     const HintReader& hints;
   };
@@ -30,7 +30,6 @@ class ManyKeys {
                  parts.lane,
                  parts.with.metadata,
                  parts.with.loop.clock(),
-                 parts.with.governor,
                  parts.with.self,
                  {},
                  &parts.with.reader.rebuilding()}),

@@ -77,7 +77,7 @@ class LoopServices {
     kv::LocalReader& reader;
     kv::HintReader& hint_reader;
     Lane& transfer_lane;
-    Lane& list_lane;
+    Lane& list_lane;  ///< The long jobs of the read pool.
     const cluster::Metadata& metadata;
     const cluster::Liveness& liveness;
     const kv::Fence& fence;

@@ -92,7 +92,6 @@ class Node::Impl {
     storage_.scrub_lane.reset();
     storage_.transfer_lane.reset();
     storage_.plan_lane.reset();
-    storage_.list_lane.reset();
     storage_.upkeep_lane.reset();
     storage_.key_lane.reset();
     if (strong_) strong_->shut();
@@ -336,7 +335,7 @@ class Node::Impl {
                                     reader_,
                                     hint_reader_,
                                     *storage_.transfer_lane,
-                                    *storage_.list_lane,
+                                    storage_.read_lanes->long_jobs(),
                                     control_->metadata(),
                                     control_->liveness(),
                                     control_->fence(),
@@ -430,6 +429,7 @@ class Node::Impl {
     }
     all.access = &access_->control();
     all.usage = &usage_;
+    all.read_waits = &storage_.read_lanes->waits();
     all.clock_offsets = [this] { return time_->peer_offsets(); };
     all.region_lags = [this] { return repair_->region_lags(); };
     all.arc_findings = [this](Instant now) { return repair_->findings(now); };

@@ -1,6 +1,5 @@
 #include "node/storage.hpp"
 
-#include "base/lane_pool.hpp"
 #include "engine/maintenance.hpp"
 #include "kv/model/object.hpp"
 #include "kv/storage/tables.hpp"
@@ -21,11 +20,11 @@ namespace {
 constexpr std::size_t meta_memtable_bytes = std::size_t{4} << 20;
 constexpr std::size_t meta_memory_bytes = std::size_t{32} << 20;
 
-std::unique_ptr<Lane> make_read_lanes(World& world, std::size_t count) {
+std::unique_ptr<ReadPool> make_read_lanes(World& world, std::size_t count) {
   std::vector<std::unique_ptr<Lane>> lanes;
   for (std::size_t lane = 0; lane < count; ++lane)
     lanes.push_back(world.make_lane("read-" + std::to_string(lane)));
-  return std::make_unique<LanePool>(std::move(lanes));
+  return std::make_unique<ReadPool>(std::move(lanes), world.control().clock());
 }
 
 /// Deletes also put rows: clocks, the dot log, names, and records without a live value.
@@ -127,7 +126,6 @@ Result<Storage> Storage::open(World& world, const NodeConfig& config,
   storage.scrub_lane = world.make_lane("scrub");
   storage.transfer_lane = world.make_lane("transfer");
   storage.plan_lane = world.make_lane("plan");
-  storage.list_lane = world.make_lane("list");
   storage.upkeep_lane = world.make_lane("reclaim");
 
   DatabaseOpeners open;

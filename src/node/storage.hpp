@@ -7,6 +7,7 @@
 #include "engine/db.hpp"
 #include "kv/storage/expiry.hpp"
 #include "node/config.hpp"
+#include "runtime/read_pool.hpp"
 #include "runtime/world.hpp"
 
 #include <cstdint>
@@ -59,8 +60,9 @@ struct Storage {
   std::unique_ptr<Lane> key_lane;              ///< Null without master keys.
 
   // Lanes outlive the databases that work on them: declared before.
-  std::unique_ptr<Lane> commit_lane, flush_lane, read_lanes, meta_lane, meta_background, scrub_lane,
-      transfer_lane, plan_lane, list_lane, upkeep_lane, idle_compaction_lane;
+  std::unique_ptr<Lane> commit_lane, flush_lane, meta_lane, meta_background, scrub_lane,
+      transfer_lane, plan_lane, upkeep_lane, idle_compaction_lane;
+  std::unique_ptr<ReadPool> read_lanes;
   std::vector<std::unique_ptr<Lane>> compaction_lanes;
   std::unique_ptr<kv::ExpiryHorizon> horizon = std::make_unique<kv::ExpiryHorizon>();
   std::unique_ptr<engine::Db> meta;

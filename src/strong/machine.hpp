@@ -14,6 +14,7 @@
 #include "cluster/state/strong_bucket.hpp"
 #include "engine/db.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/steps.hpp"
 #include "strong/report.hpp"
 #include "strong/split_stage.hpp"
 
@@ -22,6 +23,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -59,11 +61,41 @@ class Rows {
   /// As engine::Db::get(). On an event loop, use ReadMode::cached.
   virtual Result<std::optional<SharedBytes>> get(std::string_view key,
                                                  engine::ReadOptions options) const = 0;
+  /// The same for many keys, which may wait for the disk together. Ignores Lookup::table.
+  Status get(std::span<engine::Lookup> lookups, const engine::ReadOptions& options) const {
+    return lookups.size() > 1 ? get_group(lookups, options) : Rows::get_group(lookups, options);
+  }
   /// As engine::Db::scan(). It may wait for the disk, so use it in an offloaded job only.
   virtual std::unique_ptr<engine::Iterator> scan(engine::Range range,
                                                  engine::ReadOptions options) const = 0;
   /// Contains every write that was reported as applied, and possibly later committed ones.
   virtual std::shared_ptr<const engine::Snapshot> snapshot() const = 0;
+
+ private:
+  virtual Status get_group(std::span<engine::Lookup> lookups, engine::ReadOptions options) const {
+    const ByteSlice usual = options.body;
+    for (engine::Lookup& lookup : lookups) {
+      options.body = lookup.body.value_or(usual);
+      Result<std::optional<SharedBytes>> row = get(lookup.key, options);
+      if (!row) return row.error();
+      lookup.value = *std::move(row);
+    }
+    return {};
+  }
+};
+
+/// The lookups of `wanted`, with a prefix before each key.
+struct PrefixedLookups {
+  PrefixedLookups(engine::TableId table, const std::string& prefix,
+                  std::span<const engine::Lookup> wanted) {
+    keys.reserve(wanted.size());
+    lookups.reserve(wanted.size());
+    for (const engine::Lookup& each : wanted)
+      lookups.push_back({table, keys.emplace_back(prefix).append(each.key), {}, each.body});
+  }
+
+  std::vector<std::string> keys;
+  std::vector<engine::Lookup> lookups;  ///< They refer to `keys`.
 };
 
 /// Constant during a term.
@@ -151,6 +183,8 @@ class Leadership {
   /// Runs `job` on a lane that may wait for the disk, then `done` on this loop. The job may outlive
   /// the machine, so it must own what it uses.
   virtual void offload(Job job, UniqueFunction<void()> done) = 0;
+  /// The same with run_steps().
+  virtual void offload_steps(SteppedJob job, Instant deadline, StepsDone done) = 0;
   /// Router::call() to a shard of the same bucket.
   virtual void send(unsigned shard, SharedBytes request, Instant deadline, Respond done) = 0;
   /// Asks the metadata for a new era, because the counter of this one is nearly used up. May be

@@ -116,7 +116,7 @@ TEST_CASE("a page of a small bucket reads past the others", "[places]") {
   order.keys = 10;
   PageLimits little;
   little.visited_bytes = 1;  // would end the page at the first key of another bucket
-  const Result<Page> page = read_page(t.a().db(), order, little);
+  const Result<Page> page = read_page(t.a().db(), order, little).finish();
   REQUIRE(page);
   CHECK(page->arcs.at(0).end.empty());
 }

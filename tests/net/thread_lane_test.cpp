@@ -82,7 +82,6 @@ TEST_CASE("a lane's thread has the lane's name") {
 
 TEST_CASE("flush and lists run behind the others, and compaction behind flush") {
   CHECK(lane_class("flush") == LaneClass::background);
-  CHECK(lane_class("list") == LaneClass::background);
   CHECK(lane_class("plan") == LaneClass::background);
   CHECK(lane_class("compact-2") == LaneClass::bulk);
   CHECK(lane_class("reclaim") == LaneClass::background);

@@ -3,6 +3,7 @@
 #include "strong/entry_size.hpp"
 #include "strong/factory.hpp"
 #include "strong/model/index/shard_index.hpp"
+#include "tests/support/step_timers.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -159,6 +160,14 @@ Ticket FakeTerm::write(std::vector<RowChange> changes) {
 void FakeTerm::offload(Job job, UniqueFunction<void()> done) {
   jobs_.push_back(std::move(job));
   jobs_.push_back(std::move(done));
+}
+
+void FakeTerm::offload_steps(SteppedJob job, Instant /*deadline*/, StepsDone done) {
+  offload(
+      [job = std::move(job)]() mutable {
+        for (bool last = false; !last;) last = job(always_pausing);
+      },
+      [done = std::move(done)]() mutable { done(Duration()); });
 }
 
 void FakeTerm::send(unsigned shard, SharedBytes request, Instant deadline, Respond done) {

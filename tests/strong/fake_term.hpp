@@ -101,6 +101,7 @@ class FakeTerm final : public Leadership {
   bool has_room_for(std::size_t bytes) const override { return bytes <= parts_.faults.disk_room; }
   void confirm(UniqueFunction<void()> done) override { confirmations_.push_back(std::move(done)); }
   void offload(Job job, UniqueFunction<void()> done) override;
+  void offload_steps(SteppedJob job, Instant deadline, StepsDone done) override;
   void send(unsigned shard, SharedBytes request, Instant deadline, Respond done) override;
   void request_era() override { ++era_requests; }
   void pace(std::size_t /*bytes*/, UniqueFunction<void()> done) override {

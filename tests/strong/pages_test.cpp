@@ -159,7 +159,7 @@ TEST_CASE("an outline reads values only if the index does not decide the query",
                         .bytes_max = 1 << 20,
                         .index = bucket.range_of_query(query),
                         .step = PageStep::outline};
-    const Outcome<Page> page = scan_page(rows, call, {});
+    const Outcome<Page> page = scan_page(rows, call, {}).finish();
     REQUIRE(page);
     REQUIRE(page->items.size() == 2);
     CHECK(page->items[0].key == key_of(1));

@@ -30,8 +30,10 @@ class ReplicaPages final : public PageSource {
     if (!listing) co_return problem_with_list(listing.error());
     std::string text = (request.lines ? listing_lines : listing_json)(*listing, list_.values);
     if (request.lines && listing->partial) text += partial_line();
-    co_return EncodedPage{std::move(text), listing->items.size(), listing->more,
-                          std::move(listing->cursor), std::move(listing->missed)};
+    EncodedPage page{std::move(text), listing->items.size(), listing->more,
+                     std::move(listing->cursor), std::move(listing->missed)};
+    page.journey.read_pool = listing->waited;
+    co_return page;
   }
 
  private:

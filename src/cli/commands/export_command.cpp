@@ -245,6 +245,8 @@ void add_export(CLI::App& app, Chosen& chosen) {
       ->capture_default_str();
   command.add_flag("--snapshot", arguments->snapshot, "Export a strong bucket as of one instant")
       ->excludes("--partial");
+  command.add_flag("--unordered", arguments->unordered,
+                   "Export in the order of storage, which needs far fewer disk reads");
   command
       .add_option("--table", arguments->table,
                   "Export this table as DynamoDB JSON, gzipped if the file ends in .gz")

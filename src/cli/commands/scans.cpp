@@ -30,6 +30,7 @@ std::string first_target(const ScanArguments& scan, bool values) {
   add("consistency", scan.consistency);
   if (values) target += "&values=1";
   if (scan.reverse) target += "&reverse=1";
+  if (scan.unordered) target += "&order=token";
   if (scan.partial) target += "&partial=1";
   if (scan.snapshot) target += "&snapshot=1";
   return target;

@@ -22,6 +22,7 @@ struct ScanArguments {
   bool offers_partial = true;  ///< The command has --partial.
   /// Fail instead of warning if a page has Ouro-Missed, unless `partial` is set.
   bool must_be_complete = false;
+  bool unordered = false;  ///< In the order of storage.
 };
 /// BUCKET, --prefix, --start, --end, --limit, --partial, --scope.
 void add_range(CLI::App& command, ScanArguments& arguments);

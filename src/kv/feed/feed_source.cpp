@@ -51,6 +51,7 @@ Task<void> FeedSource::look() {
   const Instant now = parts_.clock.now();
   if (now < look_again_) co_return;
   look_again_ = now + look_interval;
+  if (looking_) co_return;  // the lane may finish two reads in either order
   const std::vector<BucketTag> written = take_written();
   if (written.empty() && now < quiet_until_ && now > eager_until_) co_return;
   quiet_until_ = now + quiet_look_interval;
@@ -58,7 +59,9 @@ Task<void> FeedSource::look() {
   if (newest == looked_at_) co_return activity_.note_written(written);
   auto work = [&db = parts_.db] { return read_clock_hashes(db); };
   auto reading = on_lane<std::vector<ClockHash>>(parts_.lane, std::move(work));
+  looking_ = true;
   const Result<std::vector<ClockHash>> hashes = co_await std::move(reading);
+  looking_ = false;
   if (!hashes) co_return;  // the disk failed: reads and writes will say so
   const auto changed = static_cast<Duration::rep>(activity_.show(*hashes));
   look_again_ =

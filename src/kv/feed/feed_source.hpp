@@ -55,6 +55,7 @@ class FeedSource {
   Instant eager_until_{};  // unless a request without `by_bucket` is open
   std::vector<std::uint64_t> writes_seen_;  // by home loop; see WatchedWrites
   LoopSemaphore disk_reads_{64};
+  bool looking_ = false;
   bool closing_ = false;
 };
 

@@ -1,7 +1,6 @@
 #include "kv/model/object.hpp"
 
 #include "base/coding.hpp"
-#include "base/hash.hpp"
 #include "kv/model/types/replaced_fields.hpp"
 
 #include <algorithm>
@@ -45,18 +44,6 @@ DotSet live_dots(const Object& object) {
   DotSet dots;
   for (const Sibling& sibling : object.live) dots.add(sibling.dot);
   return dots;
-}
-
-std::uint64_t digest(const Object& object) {
-  std::string names;
-  names.reserve(object.live.size() * 16);
-  for (const Sibling& sibling : object.live) {
-    put_fixed(names, to_integer(sibling.dot.actor.node));
-    put_fixed(names, sibling.dot.actor.boot);
-    put_fixed(names, sibling.dot.counter);
-    if (sibling.removed) names.push_back('\0');
-  }
-  return hash64(names);
 }
 
 std::size_t size_of(const Sibling& sibling) {

@@ -9,6 +9,7 @@
 #include "kv/model/object.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -26,6 +27,15 @@ std::vector<SharedBytes> encode_any_record(const std::vector<Sibling>& live);
 /// As decode_record(), but also accepts a partial record, and then sets Sibling::partial_size. Its
 /// slice is kept only if exactly one entry has a value.
 Result<Object> decode_any_record(const SharedBytes& record);
+
+/// What a scan needs of a record whose values it does not interpret.
+struct RecordOutline {
+  std::uint64_t digest = 0;  ///< digest() of the object.
+  Dot first{};               ///< Of its entries, if it has any.
+  bool has_value = false;    ///< Some entry is not `removed`.
+};
+/// Of a whole or partial record. Much cheaper than decoding, and checks only the head.
+Result<RecordOutline> outline_record(std::string_view record);
 
 /// A whole record as it is; of a partial one, the bytes from its head on.
 std::string_view without_summary(std::string_view record);

@@ -248,9 +248,9 @@ Status read_head(std::string_view head, char version, Object& object) {
   return {};
 }
 
-Status read_checked_head(Reader& reader, Object& object) {
+Result<std::string_view> checked_head(Reader& reader, char& version) {
   StrictReader strict(reader);
-  const auto version = reader.fixed<char>();
+  version = reader.fixed<char>();
   const auto checksum = reader.fixed<std::uint32_t>();
   if (!reader.ok()) return damaged("shorter than its fixed part");
   if (!is_supported(version))
@@ -259,7 +259,31 @@ Status read_checked_head(Reader& reader, Object& object) {
   const std::string_view head = strict.text(reader.rest().size());
   if (!strict.ok()) return damaged("the head is truncated");
   if (checksum_of(head) != checksum) return damaged("the head does not match its checksum");
-  return read_head(head, version, object);
+  return head;
+}
+
+Status read_checked_head(Reader& reader, Object& object) {
+  char version = 0;
+  const Result<std::string_view> head = checked_head(reader, version);
+  if (!head) return head.error();
+  return read_head(*head, version, object);
+}
+
+/// The digest of `count` entries, which `next()` returns in order.
+template <class Next>
+std::uint64_t digest_of_entries(std::size_t count, Next next) {
+  std::string names;
+  {
+    Writer writer(names, count * (sizeof(Dot) + 1));
+    for (std::size_t i = 0; i < count; ++i) {
+      const Sibling& entry = next();
+      writer.fixed(to_integer(entry.dot.actor.node));
+      writer.fixed(entry.dot.actor.boot);
+      writer.fixed(entry.dot.counter);
+      if (entry.removed) writer.fixed('\0');
+    }
+  }
+  return hash64(names);
 }
 
 struct Expiries {
@@ -293,6 +317,30 @@ Expiries expiries_of(std::string_view record) {
 }
 
 }  // namespace
+
+std::uint64_t digest(const Object& object) {
+  auto entry = object.live.begin();
+  return digest_of_entries(object.live.size(), [&entry]() -> const Sibling& { return *entry++; });
+}
+
+Result<RecordOutline> outline_record(std::string_view record) {
+  Reader whole(without_summary(record));
+  char version = 0;
+  const Result<std::string_view> head = checked_head(whole, version);
+  if (!head) return head.error();
+  Reader reader(*head);
+  StrictReader strict(reader);
+  RecordOutline outline;
+  Sibling entry;
+  outline.digest = digest_of_entries(strict.number(sibling_count_max), [&]() -> const Sibling& {
+    read_sibling(reader, strict, version, entry, entry.partial_size);
+    if (outline.first == Dot()) outline.first = entry.dot;
+    outline.has_value = outline.has_value || !entry.removed;
+    return entry;
+  });
+  if (!strict.ok()) return damaged("a value's description is malformed");
+  return outline;
+}
 
 SharedBytes encode_record_head(const std::vector<Sibling>& live, const DotSet& rest) {
   check(live.size() <= sibling_count_max);

@@ -145,7 +145,7 @@ Task<std::optional<Failure>> ArcReader::fill(Window& window, const Order& order,
     Window::Plan plan = window.plan(coverage_, reachable, terms_.make_do);
     if (plan.empty() && !window.complete() && coverage_.wait_for_slow(reachable)) continue;
     if (plan.empty() && !window.complete())
-      co_return quorum_not_met(first.told.size(), needed, false);
+      co_return coverage_.overload().value_or(quorum_not_met(first.told.size(), needed, false));
     FanOut<Order> fan_out(parts_.with, parts_.source, deadline,
                           coverage_.waits_for_slow() ? deadline - clock.now() : page_failover_time);
     // One of them brings the values: this node, or else one of its region, if it is among them.
@@ -160,8 +160,7 @@ Task<std::optional<Failure>> ArcReader::fill(Window& window, const Order& order,
     for (auto& [node, page] : responses.pages)
       if (!window.take(node, plan[node], std::move(page))) coverage_.failed(node);
     for (const auto& [node, error] : responses.failed) {
-      coverage_.failed(node);
-      if (error.code == ErrorCode::timeout) coverage_.timed_out(node);
+      coverage_.failed(node, error);
       if (error.code == ErrorCode::corruption) corruption_ = error.message;
     }
     if (responses.aborted) co_return cluster_changed_during_scan();

@@ -1,6 +1,8 @@
 #include "kv/scan/coverage.hpp"
 
 #include "base/check.hpp"
+#include "kv/model/failure.hpp"
+#include "runtime/deadline.hpp"
 
 #include <algorithm>
 
@@ -81,12 +83,23 @@ std::size_t Coverage::rank(NodeId node) const {
   return static_cast<std::size_t>(std::ranges::find(chosen_, node) - chosen_.begin());
 }
 
+void Coverage::failed(NodeId node, const Error& error) {
+  failed(node);
+  // A replica that is being rebuilt is busy too.
+  const bool overloaded = error.message.ends_with(disk_overloaded().message);
+  if (overloaded)
+    overload_ = local_failure(
+        {ErrorCode::busy, "too many requests are waiting for a replica's disk: try again later"});
+  if (overloaded || error.code == ErrorCode::timeout) timed_out(node);
+}
+
 bool Coverage::wait_for_slow(const Reachable& reachable) {
   if (waits_for_slow_) return false;
   for (const NodeId node : slow_) {
     if (!responds(node, reachable)) continue;
     failed_.erase(node);
     waits_for_slow_ = true;
+    overload_.reset();
   }
   return waits_for_slow_;
 }

@@ -5,12 +5,14 @@
 #include "cluster/state/view.hpp"
 #include "kv/model/node_list.hpp"
 #include "kv/model/targets.hpp"
+#include "kv/request.hpp"
 #include "kv/scan/replica_survey.hpp"
 
 #include <boost/container/small_vector.hpp>
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <utility>
@@ -59,6 +61,10 @@ class Coverage {
 
   /// Is not chosen any more.
   void failed(NodeId node) { failed_.insert(node); }
+  /// The same after an error, which may mean that the node is slow or overloaded.
+  void failed(NodeId node, const Error& error);
+  /// Set if a node has refused the request for its load, since wait_for_slow().
+  const std::optional<Failure>& overload() const { return overload_; }
   /// A node that has failed may only be slow.
   void timed_out(NodeId node) { slow_.insert(node); }
   /// For a request that cannot do without the slow nodes: makes those that are reachable eligible
@@ -79,6 +85,7 @@ class Coverage {
   ReplicaSurvey survey_;
   std::vector<NodeId> chosen_;  // in the order in which they were chosen first
   std::set<NodeId> failed_, slow_;
+  std::optional<Failure> overload_;
   bool waits_for_slow_ = false;
 };
 

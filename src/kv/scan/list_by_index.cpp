@@ -193,7 +193,10 @@ Task<Outcome<QueryPage>> ListPath::list_once(const IndexQuery& request, ReplicaS
   else
     query.range.start = std::max(query.range.start, cursor->position);
   auto failure = co_await read_rounds(query, std::move(order));
-  if (failure) co_return std::move(*failure);
+  // The rounds before an overloaded one make a short page.
+  if (failure && (failure->code != FailureCode::overloaded || query.page.examined == 0))
+    co_return std::move(*failure);
+  query.page.waited = run.waited;
   if (query.more) query.page.cursor = cursors.encode({query.frontier(), {}});
   if (run.may_have_missed || run.reader.may_have_missed()) query.page.missed = survey.missed(*view);
   parts_.with.statistics.scanned_keys.add(query.page.examined);
@@ -235,6 +238,7 @@ Task<Outcome<ToldNames>> ListPath::read_round(QueryRun& query, NameOrder order) 
   if (!rows) co_return needs_filtered_scan();  // a key index is incomplete
   if (rows->too_many_oversized) co_return too_many_oversized(query.index_name, rows->oversized);
   run.may_have_missed = run.may_have_missed || rows->may_have_missed;
+  run.waited += rows->waited;
   co_return std::move(*rows);
 }
 

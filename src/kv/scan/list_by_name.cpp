@@ -27,6 +27,7 @@ Task<std::optional<Outcome<Listing>>> ListPath::by_name(Run& run) {
   order.backwards = request.reverse;
   order.records = is_composite(run.bucket.type);
   order.first_members = run.lists_sets();
+  Listing listing;
   std::vector<ListItem> items;
   bool more = order.end.empty() || order.start < order.end;
   bool late = false;
@@ -34,9 +35,11 @@ Task<std::optional<Outcome<Listing>>> ListPath::by_name(Run& run) {
     order.keys = static_cast<std::uint32_t>(request.limit + 1 - items.size());
     auto read =
         co_await names_.read(run.view, order, request.quorum(), run.survey, request.deadline);
+    if (!read && read.error().code == FailureCode::overloaded && !items.empty()) break;
     if (!read) co_return Outcome<Listing>(read.error());
     if (!*read) co_return std::nullopt;
     ToldNames& told = **read;
+    listing.waited += told.waited;
     run.may_have_missed = run.may_have_missed || told.may_have_missed;
     if (order.backwards && !order.first_members) std::ranges::reverse(told.names);
     Task<std::optional<Failure>> taking =
@@ -47,7 +50,6 @@ Task<std::optional<Outcome<Listing>>> ListPath::by_name(Run& run) {
     (order.backwards ? order.end : order.start) = std::move(told.end);
     late = parts_.with.loop.clock().now() >= run.enough;
   }
-  Listing listing;
   listing.by_key = true;
   std::string rest;
   if (more) rest = order.backwards ? order.end : order.start;

@@ -41,7 +41,7 @@ class ListPath final : public Lister, public Querier {
   Task<Outcome<QueryPage>> query(IndexQuery request) override;
 
  private:
-  static constexpr std::size_t at_once = 8;     // one lane reads for all
+  static constexpr std::size_t at_once = 8;     // bounds the memory of pages
   static constexpr std::size_t long_list = 16;  // takes the place of so many short ones
   static constexpr std::size_t waiting_max = 1024;
 

@@ -48,6 +48,7 @@ struct ListPath::Run {
   std::size_t bytes = 0;         // of the values that were read
   std::string began{};           // the cursor's position, in a list by token
   bool may_have_missed = false;  // besides what `reader` has
+  Duration waited{};             // see QueryPage
 
   bool is_typed() const { return bucket.type != cluster::BucketType::value; }
   bool in_set_bucket() const { return bucket.type == cluster::BucketType::set; }

@@ -75,6 +75,7 @@ struct Listing {
   /// If not empty, these nodes could not be consulted, and are enough to hold all copies of a
   /// write.
   std::vector<std::string> missed{};
+  Duration waited{};  ///< For this node's read pool, in a list by key.
 };
 
 /// Lists for the clients of one event loop; for use on that loop only.

@@ -51,6 +51,7 @@ ToldNames merge_names(std::vector<NamePage> pages, const std::vector<std::uint8_
   merge_summaries(pages, needed, told);
   std::vector<NameCursor> cursors;
   for (NamePage& page : pages) {
+    told.waited += page.waited;
     told.too_many_oversized = told.too_many_oversized || page.oversized.size() > oversized_keys_max;
     for (std::string& key : page.oversized)
       if (std::ranges::count(told.oversized, key) == 0) told.oversized.push_back(std::move(key));
@@ -58,6 +59,7 @@ ToldNames merge_names(std::vector<NamePage> pages, const std::vector<std::uint8_
     if (backwards) first = std::ranges::lower_bound(page.keys, told.end, {}, &NamedKey::name);
     cursors.push_back({first, page.keys.end()});
   }
+  if (!pages.empty()) told.names.reserve(pages.front().keys.size());
   while (true) {
     const NamedKey* next = nullptr;
     for (const NameCursor& cursor : cursors)

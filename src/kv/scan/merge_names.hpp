@@ -26,6 +26,7 @@ struct ToldNames {
   std::vector<ArcSummary> summaries{};  ///< Those on which all replicas agree.
   std::vector<ring::Arc> differing{};   ///< The arcs of the others.
   bool needs_verdicts = false;          ///< As in NamePage, of any replica.
+  Duration waited{};                    ///< As in NamePage.
 };
 
 /// Pages of the same stretch of names. `needed`: by arc, how many of them are to tell of its keys,

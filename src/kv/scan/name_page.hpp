@@ -4,6 +4,7 @@
 #include "base/node_id.hpp"
 #include "kv/scan/page.hpp"
 #include "kv/wire/rpc.hpp"
+#include "runtime/clock.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -112,7 +113,7 @@ struct NamePage {
   std::vector<NamedKey> keys;  ///< Ascending.
   /// Only the keys before it are told (backwards: from it on); empty: all that were wanted.
   std::string end;
-  std::size_t visited = 0;  ///< Bytes of the rows that were read for it. Not on the wire.
+  Duration waited{};  ///< For the read pool. Not on the wire.
   /// Of a secondary index: the keys that have a marker row, up to oversized_keys_max + 1.
   std::vector<std::string> oversized{};
   /// For PushedQuery::summarize, of the whole range. There are none if `end` is set.

@@ -104,8 +104,7 @@ Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const c
       co_return std::optional<ToldNames>(std::move(names));
     }
     for (const auto& [node, error] : responses.failed) {
-      coverage.failed(node);
-      if (error.code == ErrorCode::timeout) coverage.timed_out(node);
+      coverage.failed(node, error);
       unbuilt = unbuilt || (order.index != 0 && error.code == ErrorCode::not_found);
     }
     if (with_.loop.clock().now() >= deadline && !coverage.waits_for_slow())
@@ -113,7 +112,7 @@ Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const c
     Outcome<PlanPointer> made = make_plan(view, asked, coverage);
     const auto reachable = [this](NodeId node) { return with_.serves_pages(node); };
     if (!made && coverage.wait_for_slow(reachable)) made = make_plan(view, asked, coverage);
-    if (!made) co_return unbuilt ? index_building() : made.error();
+    if (!made) co_return unbuilt ? index_building() : coverage.overload().value_or(made.error());
     plan = *made;
   }
 }

@@ -7,6 +7,7 @@
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/page_scan.hpp"
 #include "kv/scan/query_scan.hpp"
+#include "kv/scan/record_fetcher.hpp"
 #include "kv/scan/set_rows.hpp"
 #include "kv/scan/wanted_keys.hpp"
 #include "kv/storage/bucket_places.hpp"
@@ -22,13 +23,10 @@
 #include <iterator>
 #include <memory>
 #include <optional>
-#include <span>
 #include <utility>
 
 namespace ouro::kv {
 namespace {
-
-constexpr std::size_t lookups_at_once = 64;
 
 /// A name that is wanted, and where its key lies.
 struct Place {
@@ -83,19 +81,8 @@ class NameRows {
   std::unique_ptr<engine::Iterator> rows_;
 };
 
-/// `object` is the decoded `record`.
-NamedKey key_of(const NameOrder& order, Place place, Object object,
-                const std::optional<SharedBytes>& record) {
-  NamedKey key{std::move(place.name), place.arc, digest(object), order.full.contains(place.arc)};
-  if (!key.full) return key;
-  if (order.records) {
-    // These pages are compared by digest and never merged by dot, so one value holds all entries.
-    if (!record || object.live.empty()) return key;
-    PageValue& whole = key.live.emplace_back();
-    whole.dot = object.live.front().dot;
-    whole.value = *record;
-    return key;
-  }
+/// Adds the values of `object` that clients are shown.
+void add_listed_values(const NameOrder& order, Object object, NamedKey& key) {
   key.live.reserve(object.live.size());
   const DotSet hidden = redundant_entries(object.live);
   for (Sibling& sibling : object.live) {
@@ -110,7 +97,6 @@ NamedKey key_of(const NameOrder& order, Place place, Object object,
     if (order.values) value.value = std::move(sibling.value);  // it pins what holds it
     key.live.push_back(std::move(value));
   }
-  return key;
 }
 
 std::size_t size_of(const NamedKey& key) {
@@ -124,102 +110,96 @@ class PageMaker {
  public:
   PageMaker(engine::Db& db, const NameOrder& order, const NameLimits& limits,
             const engine::ReadOptions& options)
-      : db_(db), order_(order), limits_(limits), options_(options) {}
+      : order_(order),
+        limits_(limits),
+        on_loop_(options.mode == ReadMode::cached),
+        records_(db, options, data_table) {}
 
-  /// How many of them were dealt with before the page was full.
-  Result<std::size_t> add(std::span<Place> places) {
-    std::size_t added = 0;
-    // In slices, because all records of one lookup are in memory at once.
-    while (added < places.size() && !is_full()) {
-      if (on_loop() && visited_ > loop_read_bytes_max)
-        return Error{ErrorCode::would_block, "the page is too large for an event loop"};
-      const std::size_t count = std::min<std::size_t>(slice_size_, places.size() - added);
-      const Result<std::size_t> slice = add_slice(places.subspan(added, count));
-      if (!slice && slice.error().code == ErrorCode::would_block && !on_loop() && count > 1) {
-        slice_size_ = 1;  // the records are large
-        continue;
-      }
-      if (!slice) return slice.error();
-      added += *slice;
+  /// Announces the keys that add() will be called with, in that order.
+  void expect(std::vector<Place>& places) {
+    if (keys_.empty()) keys_.reserve(places.size());
+    for (Place& place : places) {
+      const bool whole = (order_.values || order_.records) && order_.full.contains(place.arc);
+      records_.add(std::move(place.data_key), whole ? ByteSlice() : no_bytes);
     }
-    return added;
+  }
+
+  Status add(Place& place) {
+    if (on_loop_ && may_pause() && visited_ > loop_read_bytes_max)
+      return Error{ErrorCode::would_block, "the page is too large for an event loop"};
+    Result<std::optional<SharedBytes>> fetched = records_.next();
+    if (!fetched) return fetched.error();
+    std::optional<SharedBytes>& record = *fetched;  // none if it has expired
+    visited_ += place.name.size() + (record ? record->size() : 0);
+    NamedKey key{std::move(place.name), place.arc, 0, order_.full.contains(place.arc)};
+    const Result<bool> has_value = describe(std::move(record), key);
+    if (!has_value) return has_value.error();
+    // Only what it knows to be dead is left, or idempotency records. A first member is returned
+    // even so, because it stands for the members that were skipped.
+    if (!*has_value && !order_.first_members) return {};
+    bytes_ += size_of(key);
+    keys_.push_back(std::move(key));
+    return {};
   }
 
   std::vector<NamedKey>& keys() { return keys_; }
-  std::size_t visited() const { return visited_; }
+  bool is_full() const { return bytes_ >= limits_.bytes || visited_ >= limits_.visited_bytes; }
+  /// Never before the first key, so that a page advances.
+  bool may_pause() const { return visited_ > 0 && records_.between_groups(); }
 
  private:
-  bool is_full() const { return bytes_ >= limits_.bytes || visited_ >= limits_.visited_bytes; }
-  bool on_loop() const { return options_.mode == ReadMode::cached; }
-  bool needs_values(const Place& place) const {
-    return (order_.values || order_.records) && order_.full.contains(place.arc);
-  }
-
-  Result<std::size_t> add_slice(std::span<Place> places) {
-    std::vector<engine::Lookup> whole, heads;
-    (needs_values(places.front()) ? whole : heads).reserve(places.size());
-    for (const Place& place : places)
-      (needs_values(place) ? whole : heads).push_back({data_table, place.data_key, {}});
-    engine::ReadOptions options = options_;
-    if (on_loop() || places.size() > 1) options.bytes_max = loop_read_bytes_max;
-    if (const Status found = db_.get(whole, options); !found) return found.error();
-    options.body = no_bytes;
-    if (const Status found = db_.get(heads, options); !found) return found.error();
-    auto next_whole = whole.begin(), next_head = heads.begin();
-    for (std::size_t i = 0; i < places.size(); ++i) {
-      if (is_full()) return i;
-      // None if its time was over.
-      const auto& record = (needs_values(places[i]) ? next_whole : next_head)++->value;
-      if (record) visited_ += places[i].data_key.size() + record->size();
-      Result<Object> object = record ? decode_any_record(*record) : Result<Object>(Object());
-      if (!object) return object.error();
-      // Only what it knows to be dead is left, or idempotency records. A first member is returned
-      // even so, because it stands for the members that were skipped.
-      if (std::ranges::all_of(object->live, &Sibling::removed) && !order_.first_members) continue;
-      Place place{places[i].name, {}, places[i].arc};
-      keys_.push_back(key_of(order_, std::move(place), std::move(*object), record));
-      bytes_ += size_of(keys_.back());
+  /// Completes `key`. Returns whether the record has a value.
+  Result<bool> describe(std::optional<SharedBytes> record, NamedKey& key) const {
+    if (record && (!key.full || order_.records)) {
+      const Result<RecordOutline> outline = outline_record(*record);
+      if (!outline) return outline.error();
+      key.digest = outline->digest;
+      if (!key.full || !outline->has_value) return outline->has_value;
+      // These pages are compared by digest and never merged by dot, so one value holds all entries.
+      PageValue& whole = key.live.emplace_back();
+      whole.dot = outline->first;
+      whole.value = *std::move(record);
+      return true;
     }
-    return places.size();
+    Result<Object> object = record ? decode_any_record(*record) : Result<Object>(Object());
+    if (!object) return object.error();
+    key.digest = digest(*object);
+    const bool has_value = !std::ranges::all_of(object->live, &Sibling::removed);
+    add_listed_values(order_, *std::move(object), key);
+    return has_value;
   }
 
-  engine::Db& db_;
   const NameOrder& order_;
   const NameLimits& limits_;
-  const engine::ReadOptions& options_;
+  const bool on_loop_;
+  RecordFetcher<engine::Db> records_;
   std::vector<NamedKey> keys_;
   std::size_t bytes_ = 0, visited_ = 0;
-  std::size_t slice_size_ = lookups_at_once;
 };
 
-Result<NamePage> read_forwards(NameRows& names, PageMaker& page, const NameOrder& order,
-                               const NameLimits& limits) {
+/// Names in the direction of the scan.
+struct Places {
+  std::vector<Place> places;
+  std::string end;  ///< The NamePage::end of a page that ends after them.
+};
+
+/// Up to `wanted` names. Counts the rows that it passes down from `rows_left`.
+Result<Places> next_places(NameRows& names, std::size_t wanted, std::size_t& rows_left) {
   engine::Iterator& rows = names.rows();
-  std::size_t seen = 0;
-  rows.seek_to_first();
-  while (true) {
-    const std::size_t wanted =
-        std::min<std::size_t>(order.keys - page.keys().size(), lookups_at_once);
-    std::vector<Place> places;
-    for (; rows.valid() && places.size() < wanted && seen < limits.rows; rows.next()) {
-      ++seen;
-      Result<std::optional<Place>> place = names.place();
-      if (!place) return place.error();
-      if (*place) places.push_back(std::move(**place));
-    }
-    if (const Status status = rows.status(); !status) return status.error();
-    std::string end = rows.valid() ? names.name() : std::string();
-    const Result<std::size_t> added = page.add(places);
-    if (!added) return added.error();
-    const bool full = *added < places.size();
-    if (full) end = places[*added].name;
-    if (full || end.empty() || seen >= limits.rows || page.keys().size() >= order.keys)
-      return NamePage{std::move(page.keys()), std::move(end), page.visited()};
+  Places next;
+  next.places.reserve(wanted);
+  for (; rows.valid() && next.places.size() < wanted && rows_left > 0; rows.next(), --rows_left) {
+    Result<std::optional<Place>> place = names.place();
+    if (!place) return place.error();
+    if (*place) next.places.push_back(std::move(**place));
   }
+  if (const Status status = rows.status(); !status) return status.error();
+  if (rows.valid()) next.end = names.name();
+  return next;
 }
 
 // The engine walks forwards only: from somewhere before the last keys on, and those are kept.
-Result<NamePage> read_backwards(NameRows& names, PageMaker& page, const NameOrder& order) {
+Result<Places> last_places(NameRows& names, const NameOrder& order) {
   engine::Iterator& rows = names.rows();
   // Of all names some are of other arcs.
   const std::size_t share =
@@ -238,40 +218,65 @@ Result<NamePage> read_backwards(NameRows& names, PageMaker& page, const NameOrde
     left_out = true;
   }
   if (const Status status = rows.status(); !status) return status.error();
-  std::vector<Place> places(std::make_move_iterator(last.rbegin()),
-                            std::make_move_iterator(last.rend()));
-  const Result<std::size_t> added = page.add(places);
-  if (!added) return added.error();
-  NamePage told{std::move(page.keys()), {}, page.visited()};
-  std::ranges::reverse(told.keys);
-  // All from the last one that was dealt with on is told.
-  if (*added < places.size() || left_out)
-    told.end = *added > 0 ? places[*added - 1].name : names.name_in(begin);
-  return told;
+  Places found;
+  if (left_out) found.end = last.empty() ? names.name_in(begin) : last.front().name;
+  found.places.assign(std::make_move_iterator(last.rbegin()), std::make_move_iterator(last.rend()));
+  return found;
 }
 
-Result<NamePage> read_rows(engine::Db& db, const NameOrder& order, const IndexSchema* index,
-                           const NameLimits& limits, const engine::ReadOptions& options) {
-  NameRows names(db, order, index, options);
-  PageMaker page(db, order, limits, options);
-  return order.backwards ? read_backwards(names, page, order)
-                         : read_forwards(names, page, order, limits);
+/// What one call of read_names() works with.
+struct NameRead {
+  engine::Db& db;
+  const NameOrder& order;
+  const NameLimits& limits;
+  const engine::ReadOptions& options;
+  const StepTimer& timer;
+};
+
+Steps<Result<NamePage>> read_rows(NameRead read, const IndexSchema* index) {
+  const NameOrder& order = read.order;
+  NameRows names(read.db, order, index, read.options);
+  PageMaker page(read.db, order, read.limits, read.options);
+  std::size_t rows_left = read.limits.rows;
+  std::string end, last;
+  if (!order.backwards) names.rows().seek_to_first();
+  for (bool more = true; more && rows_left > 0 && page.keys().size() < order.keys;) {
+    const std::size_t wanted = std::min<std::size_t>(order.keys - page.keys().size(), few_names);
+    Result<Places> next =
+        order.backwards ? last_places(names, order) : next_places(names, wanted, rows_left);
+    if (!next) co_return next.error();
+    end = std::move(next->end);
+    more = !order.backwards && !end.empty();
+    page.expect(next->places);
+    for (Place& place : next->places) {
+      const bool pauses = page.may_pause() && read.timer.step_is_over();
+      if (page.is_full() || (pauses && read.timer.is_late())) {
+        end = order.backwards ? last : place.name;
+        more = false;
+        break;
+      }
+      if (pauses) co_await end_of_step;
+      if (order.backwards) last = place.name;
+      if (const Status added = page.add(place); !added) co_return added.error();
+    }
+  }
+  if (order.backwards) std::ranges::reverse(page.keys());
+  NamePage told{std::move(page.keys()), std::move(end)};
+  co_return told;
 }
 
 /// For a coordinator that judges all records itself, as it does without Feature::query_pushdown.
-Result<NamePage> read_records(engine::Db& db, const NameOrder& order, const IndexSchema& index,
-                              const NameLimits& limits, const engine::ReadOptions& options) {
-  Result<NamePage> page = read_rows(db, order, &index, limits, options);
-  if (!page) return page;
+Status add_oversized(const NameRead& read, const IndexSchema& index, NamePage& page) {
+  const NameOrder& order = read.order;
   const auto is_wanted = [&order](ring::Token token) {
     return order.arcs.contains(ring::arc_of(token, order.arc_count));
   };
   const OversizedScan scan{index, order.bucket, index.prefix() + order.partition + oversized_marker,
                            order.now, is_wanted};
-  auto oversized = first_oversized_keys(db, scan, oversized_keys_max + 1, options);
+  auto oversized = first_oversized_keys(read.db, scan, oversized_keys_max + 1, read.options);
   if (!oversized) return oversized.error();
-  page->oversized = std::move(*oversized);
-  return page;
+  page.oversized = std::move(*oversized);
+  return {};
 }
 
 Error index_not_built() { return {ErrorCode::not_found, "the index is not built on this node"}; }
@@ -288,19 +293,17 @@ Result<LocalIndex> built_index(engine::Db& db, const NameOrder& order,
   return std::move(**index);
 }
 
-Result<NamePage> read_index(engine::Db& db, const NameOrder& order, const NameLimits& limits,
-                            const engine::ReadOptions& options) {
-  const Result<LocalIndex> index = built_index(db, order, options);
+/// Of the order's index, or else of the key order.
+Result<IndexSchema> schema_to_read(const NameRead& read) {
+  const Result<bool> indexed = is_indexed(read.db, read.options);
+  if (!indexed) return indexed.error();
+  if (!*indexed && read.order.index != 0) return index_not_built();
+  if (!*indexed)
+    return Error{ErrorCode::unsupported, "the key index of this node is not complete yet"};
+  if (read.order.index == 0) return IndexSchema();
+  const Result<LocalIndex> index = built_index(read.db, read.order, read.options);
   if (!index) return index.error();
-  const IndexSchema schema(index->definition, index->generation);
-  Result<NamePage> page = order.query.text.empty()
-                              ? read_records(db, order, schema, limits, options)
-                              : evaluate_query(db, order, schema, options);
-  if (!page) return page;
-  // I5: a drop or a quarantine removes rows from snapshots too.
-  const Result<LocalIndex> still = built_index(db, order, {nullptr, options.mode});
-  if (!still) return still.error();
-  return page;
+  return IndexSchema(index->definition, index->generation);
 }
 
 }  // namespace
@@ -312,19 +315,26 @@ std::uint32_t ArcMask::count() const {
   return count;
 }
 
-Result<NamePage> read_names(engine::Db& db, const NameOrder& order, const NameLimits& limits,
-                            ReadMode mode) {
+Steps<Result<NamePage>> read_names(engine::Db& db, const NameOrder& order, NameLimits limits,
+                                   ReadMode mode, const StepTimer& timer) {
   // Names first, then objects: of one state, so that none is missing.
   const std::shared_ptr<const engine::Snapshot> snapshot = db.snapshot();
   const engine::ReadOptions options{snapshot.get(), mode};
-  const Result<bool> indexed = is_indexed(db, options);
-  if (!indexed) return indexed.error();
-  if (order.index != 0)
-    return *indexed ? read_index(db, order, limits, options) : index_not_built();
-  if (!*indexed)
-    return Error{ErrorCode::unsupported, "the key index of this node is not complete yet"};
-  if (!order.query.text.empty()) return evaluate_query(db, order, IndexSchema(), options);
-  return read_rows(db, order, nullptr, limits, options);
+  const NameRead read{db, order, limits, options, timer};
+  const Result<IndexSchema> schema = schema_to_read(read);
+  if (!schema) co_return schema.error();
+  Steps<Result<NamePage>> steps = order.query.text.empty()
+                                      ? read_rows(read, order.index != 0 ? &*schema : nullptr)
+                                      : evaluate_query(db, order, *schema, options, timer);
+  while (!steps.resume()) co_await end_of_step;
+  Result<NamePage> page = steps.finish();
+  if (!page || order.index == 0) co_return page;
+  if (order.query.text.empty())
+    if (const Status added = add_oversized(read, *schema, *page); !added) co_return added.error();
+  // I5: a drop or a quarantine removes rows from snapshots too.
+  const Result<LocalIndex> still = built_index(db, order, {nullptr, mode});
+  if (!still) co_return still.error();
+  co_return page;
 }
 
 }  // namespace ouro::kv

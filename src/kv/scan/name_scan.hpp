@@ -3,6 +3,7 @@
 
 #include "engine/db.hpp"
 #include "kv/scan/name_page.hpp"
+#include "runtime/steps.hpp"
 
 #include <cstddef>
 
@@ -18,7 +19,8 @@ struct NameLimits {
 /// Names and objects of one state of the database. Errors: would_block, with ReadMode::cached, if
 /// the disk is needed; unsupported while not every key has its name here (see is_indexed()).
 /// For a secondary index, not_found instead: it is not built for all of the order's arcs.
-Result<NamePage> read_names(engine::Db& db, const NameOrder& order, const NameLimits& limits,
-                            ReadMode mode);
+/// The page ends early once `timer` is late. Borrows `order` and `timer`.
+Steps<Result<NamePage>> read_names(engine::Db& db, const NameOrder& order, NameLimits limits,
+                                   ReadMode mode, const StepTimer& timer = untimed);
 
 }  // namespace ouro::kv

@@ -4,6 +4,7 @@
 #include "kv/model/object.hpp"
 #include "kv/model/partial_record.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/scan/record_fetcher.hpp"
 #include "kv/scan/set_rows.hpp"
 #include "kv/scan/wanted_keys.hpp"
 #include "kv/storage/bucket_places.hpp"
@@ -87,47 +88,52 @@ Result<std::vector<engine::Range>> ranges_to_read(const ArcSnapshot& at, const P
 
 }  // namespace
 
-Result<Page> read_page(engine::Db& db, const PageOrder& order, const PageLimits& limits) {
+Steps<Result<Page>> read_page(engine::Db& db, const PageOrder& order, PageLimits limits,
+                              const StepTimer& timer) {
+  if (order.backwards) co_return read_last(db, order, limits);
   const WantedKeys wanted(order);
   const ArcSnapshot at = snapshot_of(db, order);
   Page page;
-  std::size_t keys = 0, bytes = 0, visited = 0;
+  std::size_t keys = 0, bytes = 0, visited = 0, passed = 0;
   const auto full = [&] {
     return keys >= order.keys || bytes >= limits.bytes || visited >= limits.visited_bytes;
   };
   for (const ring::Arc arc : order.arcs) {
-    if (full()) break;
+    if (full() || (!page.arcs.empty() && timer.is_late())) break;
+    if (timer.step_is_over()) co_await end_of_step;
     ArcSnapshot here = at;
     here.arc.arc = arc;
     const std::size_t first = page.arcs.size();
-    if (const Status begun = begin_groups(here, order, page); !begun) return begun.error();
+    if (const Status begun = begin_groups(here, order, page); !begun) co_return begun.error();
     ArcPage* const told = &page.arcs[first];
     const auto places = ranges_to_read(here, order, wanted.range(arc));
-    if (!places) return places.error();
+    if (!places) co_return places.error();
     for (auto place = places->begin(); place != places->end() && told->end.empty(); ++place) {
       const auto rows = scan(here, *place, order, wanted_bytes(order));
       for (rows->seek_to_first(); rows->valid(); rows->next()) {
-        if (full()) {
+        const bool pauses = ++passed % fetched_group_max == 0 && timer.step_is_over();
+        if (full() || (pauses && timer.is_late())) {
           told->end = rows->key();
           break;
         }
-        // All replicas of a backup's read stop at the same key, whether or not they return values.
+        if (pauses) co_await end_of_step;
+        // All replicas of a backup's read stop at the same key, whether or not they co_return
+        // values.
         const std::size_t row_size =
             rows->key().size() +
             (order.whole ? whole_record_size(rows->value()) : rows->value().size());
         visited += row_size;
         if (!wanted(rows->key())) continue;
         Result<PageKey> key = page_key_of(rows->key(), rows->value(), order);
-        if (!key) return key.error();
+        if (!key) co_return key.error();
         ++keys;
         bytes += order.whole ? row_size : size_of(*key);
         told->keys.push_back(std::move(*key));
       }
-      if (const Status status = rows->status(); !status) return status.error();
+      if (const Status status = rows->status(); !status) co_return status.error();
     }
   }
-  page.visited = visited;
-  return page;
+  co_return page;
 }
 
 Result<Page> read_last(engine::Db& db, const PageOrder& order, const PageLimits& limits) {

@@ -1,11 +1,12 @@
 // What the engine says of many keys at once.
 //
-// Reads of bounded work, for a lane. No state, no coroutines.
+// Reads of bounded work, for a lane.
 #pragma once
 
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/scan/page.hpp"
+#include "runtime/steps.hpp"
 
 #include <cstddef>
 #include <vector>
@@ -19,7 +20,9 @@ struct PageLimits {
 };
 
 /// In key order. Keys, clocks and streams are of one state of the database.
-Result<Page> read_page(engine::Db& db, const PageOrder& order, const PageLimits& limits);
+/// The page ends early once `timer` is late. Borrows `order` and `timer`.
+Steps<Result<Page>> read_page(engine::Db& db, const PageOrder& order, PageLimits limits,
+                              const StepTimer& timer = untimed);
 
 /// The last keys of the range, ascending. The engine walks forwards only: where to begin is found
 /// by halving the range.

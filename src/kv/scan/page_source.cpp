@@ -8,7 +8,6 @@
 #include "runtime/on_lane.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <memory>
 #include <string>
 #include <utility>
@@ -16,15 +15,6 @@
 
 namespace ouro::kv {
 namespace {
-
-/// A page of fewer bytes is a read like any other.
-constexpr std::size_t scanned_least = 32 << 10;
-/// So many bytes are read for what it costs to merge and write one, as other background work does.
-constexpr std::size_t scanned_for_one = 4;
-/// Who asks turns to another replica after two seconds.
-constexpr Duration scan_waits_most = std::chrono::milliseconds(500);
-/// What other work may have to wait for behind one page.
-constexpr std::size_t page_costs_most = 1 << 20;
 
 bool is_index_gone(const cluster::View& view, const NameOrder& order) {
   return order.index != 0 && view.epoch() > order.epoch &&
@@ -40,24 +30,31 @@ Task<Result<Page>> PageSource::read(PageOrder order, Instant deadline) {
   const auto shared = std::make_shared<const PageOrder>(std::move(order));
   if (shared->kept) co_return co_await read_kept(shared, deadline);
   if (const Status ours = check(*shared); !ours) co_return ours.error();
-  auto work = [&db = parts_.db, shared, limits = parts_.limits] {
-    return shared->backwards ? read_last(db, *shared, limits) : read_page(db, *shared, limits);
-  };
-  auto reading = on_lane<Page>(parts_.lane, disk_queue_, until(deadline), std::move(work));
-  Result<Page> page = co_await std::move(reading);
-  if (page) co_await give_way(page->visited, deadline);
+  const auto page = std::make_shared<Result<Page>>(Page());
+  SteppedJob job =
+      stepped_job(page, [&db = parts_.db, shared, limits = parts_.limits](const StepTimer& timer) {
+        return read_page(db, *shared, limits, timer);
+      });
+  const Result<Duration> waited = co_await run(std::move(job), deadline);
   // What was removed from this node meanwhile must not look like absence.
   if (const Status ours = check(*shared); !ours) co_return ours.error();
-  co_return page;
+  if (!waited) co_return waited.error();
+  co_return std::move(*page);
 }
 
-// After the page, for only then is its cost known: it holds back the next one.
-Task<void> PageSource::give_way(std::size_t visited, Instant deadline) {
-  if (visited < scanned_least) co_return;
-  const Instant now = parts_.clock.now();
-  const Instant latest = now + std::min(scan_waits_most, (deadline - now) / 4);
-  const std::size_t cost = std::min(visited / scanned_for_one, page_costs_most);
-  co_await parts_.governor.admit_scan(cost, latest);
+Task<Result<Duration>> PageSource::run(SteppedJob job, Instant deadline) {
+  Semaphore::Permit permit = disk_queue_.try_acquire(1);
+  if (!permit.granted()) co_return disk_overloaded();
+  auto inbox = std::make_shared<Inbox<Result<Duration>>>(parts_.clock);
+  const asio::any_io_executor executor = co_await asio::this_coro::executor;
+  auto done = [inbox, executor, permit = std::move(permit)](Result<Duration> outcome) mutable {
+    // The inbox must be released on its own loop.
+    post_to(executor, [inbox = std::move(inbox), outcome] { inbox->send(outcome); });
+  };
+  run_steps(parts_.lane, until(deadline), std::move(job), std::move(done));
+  const std::optional<Result<Duration>> waited = co_await inbox->next(deadline);
+  if (!waited) co_return disk_too_late();
+  co_return *waited;
 }
 
 Task<Result<Page>> PageSource::read_kept(std::shared_ptr<const PageOrder> order, Instant deadline) {
@@ -137,14 +134,15 @@ Task<Result<NamePage>> PageSource::names(NameOrder order, Instant deadline) {
   Result<NamePage> page = Error{ErrorCode::would_block, ""};
   // A few keys in memory are told sooner than a lane takes up the work.
   if (shared->keys <= few_names && !shared->backwards)
-    page = read_names(parts_.db, *shared, {}, ReadMode::cached);
+    page = read_names(parts_.db, *shared, {}, ReadMode::cached).finish();
   if (!page && page.error().code == ErrorCode::would_block) {
-    auto work = [&db = parts_.db, shared] {
-      return read_names(db, *shared, {}, ReadMode::blocking);
-    };
-    auto reading = on_lane<NamePage>(parts_.lane, disk_queue_, until(deadline), std::move(work));
-    page = co_await std::move(reading);
-    if (page && shared->keys > few_names) co_await give_way(page->visited, deadline);
+    const auto result = std::make_shared<Result<NamePage>>(NamePage());
+    SteppedJob job = stepped_job(result, [&db = parts_.db, shared](const StepTimer& timer) {
+      return read_names(db, *shared, {}, ReadMode::blocking, timer);
+    });
+    const Result<Duration> waited = co_await run(std::move(job), deadline);
+    page = waited ? std::move(*result) : Result<NamePage>(waited.error());
+    if (page) page->waited = *waited;
   }
   if (const Status ours = check(*shared); !ours) co_return ours.error();
   if (!page && is_index_gone(*parts_.metadata.view(), *shared))

@@ -4,7 +4,6 @@
 #include "base/lane.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
-#include "kv/flow/governor.hpp"
 #include "kv/scan/name_page.hpp"
 #include "kv/scan/page.hpp"
 #include "kv/scan/page_scan.hpp"
@@ -26,10 +25,9 @@ class PageSource {
  public:
   struct Parts {
     engine::Db& db;
-    Lane& lane;  ///< For lists alone: whoever reads single keys does not wait behind them.
+    Lane& lane;  ///< The long jobs of the read pool.
     const cluster::Metadata& metadata;
     Clock& clock;
-    ForegroundGovernor& governor;  ///< Asked for each large page.
     NodeId self{};
     PageLimits limits = {};
     const RebuildGate* rebuilding = nullptr;  ///< Null: no arc is ever rebuilt.
@@ -55,7 +53,8 @@ class PageSource {
   };
 
   Task<Result<Page>> read_kept(std::shared_ptr<const PageOrder> order, Instant deadline);
-  Task<void> give_way(std::size_t visited, Instant deadline);
+  /// Awaits run_steps() until the deadline.
+  Task<Result<Duration>> run(SteppedJob job, Instant deadline);
   Deadline until(Instant deadline) const { return {&parts_.clock, deadline}; }
   Status check(const PageOrder& order) const;
   Status check(const NameOrder& order);

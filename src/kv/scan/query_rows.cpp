@@ -58,15 +58,16 @@ class Nominator {
   /// Computes the positions at which oversized records would have been nominated by rows.
   Status read_oversized() {
     std::vector<std::string> keys;
+    std::size_t bytes = 0;
     bool too_many = false;
     const bool on_loop = options_.mode == ReadMode::cached;
     const OversizedScan scan{plan_.index(), order_.bucket, prefix_ + oversized_marker, order_.now,
                              [this](ring::Token token) { return is_wanted(token); }};
     Status read = for_each_oversized(db_, scan, options_, [&](const OversizedRecord& record) {
       keys.emplace_back(record.key);
-      found_.visited += record.size;
+      bytes += record.size;
       too_many = keys.size() > oversized_keys_max &&
-                 (keys.size() > oversized_reads_max || found_.visited > oversized_read_bytes_max);
+                 (keys.size() > oversized_reads_max || bytes > oversized_read_bytes_max);
       if (on_loop || too_many) return false;
       add_unindexed(record);
       return true;
@@ -154,7 +155,6 @@ class Nominator {
     if (!stopped() && rows_ > round_rows_base + round_rows_per_key * order_.keys)
       found_.end = end_before(std::string(position), order_.backwards);
     if (stopped()) return {};
-    found_.visited += row.size() + value.size();
     std::string_view encoded_links;
     const Result<NameEntry> entry = decode_name(value, &encoded_links);
     if (!entry) return entry.error();

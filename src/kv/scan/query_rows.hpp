@@ -25,7 +25,6 @@ struct Nominee {
 struct Nominees {
   std::vector<Nominee> keys;  ///< In the order of the query, each key once.
   std::string end;            ///< As NamePage::end.
-  std::size_t visited = 0;    ///< As NamePage::visited.
   /// If there are too many oversized keys: oversized_keys_max + 1 of them, and nothing else.
   std::vector<std::string> oversized;
 };

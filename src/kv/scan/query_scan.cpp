@@ -5,6 +5,7 @@
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/query_judge.hpp"
 #include "kv/scan/query_rows.hpp"
+#include "kv/scan/record_fetcher.hpp"
 #include "kv/scan/wanted_keys.hpp"
 #include "kv/storage/tables.hpp"
 
@@ -28,33 +29,39 @@ class RecordExaminer {
  public:
   RecordExaminer(engine::Db& db, const NameOrder& order, const QueryJudge& judge,
                  const engine::ReadOptions& options)
-      : db_(db), order_(order), judge_(judge), options_(options), round_{order.start, order.end} {}
+      : records_(db, options, data_table),
+        order_(order),
+        judge_(judge),
+        options_(options),
+        round_{order.start, order.end} {}
 
   /// The keys of the result are in the order of the query.
-  Result<NamePage> examine(Nominees nominees) {
+  Steps<Result<NamePage>> examine(Nominees nominees, const StepTimer& timer) {
     NamePage page{{}, std::move(nominees.end)};
     page.keys.reserve(nominees.keys.size());
+    for (const Nominee& nominee : nominees.keys) {
+      const bool full = order_.full.contains(ring::arc_of(nominee.token, order_.arc_count));
+      records_.add(data_key({nominee.token, order_.bucket, order_.generation, nominee.key}),
+                   full ? ByteSlice() : no_bytes);
+    }
     for (Nominee& nominee : nominees.keys) {
-      if (result_bytes_ >= round_result_bytes_max ||
+      const bool pauses =
+          &nominee != nominees.keys.data() && records_.between_groups() && timer.step_is_over();
+      if ((pauses && timer.is_late()) || result_bytes_ >= round_result_bytes_max ||
           read_bytes_ >= round_read_bytes_base + round_read_bytes_per_key * page.keys.size()) {
         page.end = end_before(std::move(nominee.position), order_.backwards);
         break;
       }
-      if (const Status added = add(nominee, page); !added) return added.error();
+      if (pauses) co_await end_of_step;
+      if (const Status added = add(nominee, page); !added) co_return added.error();
     }
-    page.visited = nominees.visited + read_bytes_;
-    return page;
+    co_return page;
   }
 
  private:
   Status add(Nominee& nominee, NamePage& page) {
     const ring::Arc arc = ring::arc_of(nominee.token, order_.arc_count);
-    engine::ReadOptions options = options_;
-    if (!order_.full.contains(arc)) options.body = no_bytes;
-    if (options.mode == ReadMode::cached) options.bytes_max = judge_.bytes_per_turn;
-    const auto record =
-        db_.get(data_table,
-                data_key({nominee.token, order_.bucket, order_.generation, nominee.key}), options);
+    const Result<std::optional<SharedBytes>> record = records_.next();
     if (!record) return record.error();
     if (!*record) return {};                     // it has expired
     read_bytes_ += whole_record_size(**record);  // so that all replicas end the round alike
@@ -79,7 +86,7 @@ class RecordExaminer {
     return {};
   }
 
-  engine::Db& db_;
+  RecordFetcher<engine::Db> records_;
   const NameOrder& order_;
   const QueryJudge& judge_;
   const engine::ReadOptions& options_;
@@ -112,22 +119,26 @@ std::optional<std::vector<ArcSummary>> summaries_of(const std::vector<NamedKey>&
 
 }  // namespace
 
-Result<NamePage> evaluate_query(engine::Db& db, const NameOrder& order, const IndexSchema& index,
-                                const engine::ReadOptions& options) {
+Steps<Result<NamePage>> evaluate_query(engine::Db& db, const NameOrder& order,
+                                       const IndexSchema& index, const engine::ReadOptions& options,
+                                       const StepTimer& timer) {
   Outcome<QueryBody> query = parse_query(order.query.text);
   if (!query || (order.query.summarize && !query->aggregation))
-    return Error{ErrorCode::invalid_argument, "the query of a peer is malformed"};
+    co_return Error{ErrorCode::invalid_argument, "the query of a peer is malformed"};
   const std::size_t per_turn = judged_bytes_per_turn(query->where);
   const QueryPlan plan(std::exchange(query->where, {}), index, order.backwards);
   Result<Nominees> nominees = nominate_keys(db, order, plan, options);
-  if (!nominees) return nominees.error();
+  if (!nominees) co_return nominees.error();
   // Summaries can be compared only if they cover the same range.
   if (!nominees->oversized.empty() || (order.query.summarize && !nominees->end.empty()))
-    return NamePage{{}, nominees->end, nominees->visited, nominees->oversized};
+    co_return NamePage{{}, nominees->end, {}, nominees->oversized};
 
   const QueryJudge judge{*query, plan, order.query.documents, order.query.lww, order.now, per_turn};
-  Result<NamePage> page = RecordExaminer(db, order, judge, options).examine(*std::move(nominees));
-  if (!page) return page;
+  RecordExaminer examiner(db, order, judge, options);
+  Steps<Result<NamePage>> steps = examiner.examine(*std::move(nominees), timer);
+  while (!steps.resume()) co_await end_of_step;
+  Result<NamePage> page = steps.finish();
+  if (!page) co_return page;
   if (order.query.summarize) {
     auto summaries = summaries_of(std::exchange(page->keys, {}), *query->aggregation);
     if (summaries && page->end.empty())
@@ -136,7 +147,7 @@ Result<NamePage> evaluate_query(engine::Db& db, const NameOrder& order, const In
       page->needs_verdicts = true;
   }
   if (order.backwards) std::ranges::reverse(page->keys);
-  return page;
+  co_return page;
 }
 
 }  // namespace ouro::kv

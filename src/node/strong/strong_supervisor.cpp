@@ -320,7 +320,7 @@ Task<Status> StrongSupervisor::quiesce() {
     const auto written = data.commit_sync(std::move(batch), engine::Durability::memory);
     return written ? Status() : Status(written.error());
   };
-  auto draining = on_lane<void>(*parts_.storage.list_lane, work);
+  auto draining = on_lane<void>(*parts_.storage.read_lanes, work);
   co_return co_await std::move(draining);
 }
 

@@ -178,15 +178,31 @@ void LeaderTerm::confirm(UniqueFunction<void()> done) {
 
 void LeaderTerm::offload(Job job, UniqueFunction<void()> done) {
   if (stopped_) return;
+  host_.parts.read_lane.post([job = std::move(job), finish = await_job(std::move(done))]() mutable {
+    job();
+    finish();
+  });
+}
+
+void LeaderTerm::offload_steps(SteppedJob job, Instant deadline, StepsDone done) {
+  if (stopped_) return;
+  const auto outcome = std::make_shared<Result<Duration>>(Duration());
+  Job finish = await_job([outcome, done = std::move(done)]() mutable { done(*outcome); });
+  run_steps(host_.parts.read_lane, {&host_.parts.loop.clock(), deadline}, std::move(job),
+            [outcome, finish = std::move(finish)](Result<Duration> waited) mutable {
+              *outcome = std::move(waited);
+              finish();
+            });
+}
+
+Job LeaderTerm::await_job(UniqueFunction<void()> done) {
   const std::uint64_t id = next_job_++;
   jobs_.emplace(id, std::move(done));
-  host_.parts.read_lane.post([job = std::move(job), term = weak_from_this(), id,
-                              executor = host_.parts.loop.executor()]() mutable {
-    job();
-    post_to(executor, [term = std::move(term), id] {
+  return [term = weak_from_this(), id, executor = host_.parts.loop.executor()] {
+    post_to(executor, [term, id] {
       if (const std::shared_ptr<LeaderTerm> alive = term.lock()) alive->finish_job(id);
     });
-  });
+  };
 }
 
 void LeaderTerm::finish_job(std::uint64_t job) {

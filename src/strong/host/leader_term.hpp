@@ -73,6 +73,7 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   bool has_room_for(std::size_t bytes) const override;
   void confirm(UniqueFunction<void()> done) override;
   void offload(Job job, UniqueFunction<void()> done) override;
+  void offload_steps(SteppedJob job, Instant deadline, StepsDone done) override;
   void send(unsigned shard, SharedBytes request, Instant deadline, Respond done) override;
   void request_era() override;
   void pace(std::size_t bytes, UniqueFunction<void()> done) override;
@@ -95,6 +96,8 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   static Task<void> finish_after(std::weak_ptr<LeaderTerm> term, Task<void> wait,
                                  std::uint64_t job);
   void cut_entry();
+  /// Returns what any thread calls to have `done` run on this loop, if the term lasts.
+  Job await_job(UniqueFunction<void()> done);
   void finish_job(std::uint64_t job);
   void request_turn();
 

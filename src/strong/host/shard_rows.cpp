@@ -49,6 +49,14 @@ class SlotRows final : public Rows {
   std::shared_ptr<const engine::Snapshot> snapshot() const override { return db_.snapshot(); }
 
  private:
+  Status get_group(std::span<engine::Lookup> lookups, engine::ReadOptions options) const override {
+    PrefixedLookups prefixed(shard_rows_table, range_.start, lookups);
+    if (Status read = db_.get(prefixed.lookups, options); !read) return read;
+    for (std::size_t i = 0; i < lookups.size(); ++i)
+      lookups[i].value = std::move(prefixed.lookups[i].value);
+    return {};
+  }
+
   Result<std::optional<SharedBytes>> stored(std::string_view key,
                                             const engine::ReadOptions& options) const {
     return db_.get(shard_rows_table, std::string(range_.start).append(key), options);

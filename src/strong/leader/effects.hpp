@@ -53,6 +53,24 @@ class Effects {
         });
   }
 
+  /// The same for the Steps of `start(rows, timer)`. Failures: overloaded and timeout.
+  template <class T, class Start, class Done>
+  void offload_steps(Start start, Instant deadline, Done done) {
+    const auto result = std::make_shared<Outcome<T>>(T());
+    auto job = [rows = rows_, start = std::move(start)](const StepTimer& timer) {
+      return start(*rows, timer);
+    };
+    auto finish = [this, result, done = std::move(done)](const Result<Duration>& ran) {
+      if (!ran)
+        *result = Failure{
+            ran.error().code == ErrorCode::busy ? FailureCode::overloaded : FailureCode::timeout,
+            ran.error().message};
+      done(std::move(*result));
+      drain();
+    };
+    host_.offload_steps(stepped_job(result, std::move(job)), deadline, std::move(finish));
+  }
+
  private:
   Leadership& host_;
   KeyLayout& layout_;

@@ -1,6 +1,7 @@
 #include "strong/leader/key_reader.hpp"
 
 #include "base/feature.hpp"
+#include "kv/scan/record_fetcher.hpp"
 #include "strong/leader/head_rows.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/index/index_reader.hpp"
@@ -121,10 +122,18 @@ Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode
   seen.read.time = terms.time;
   seen.read.keys.reserve(reads.keys.size());
   std::uint64_t wanted_size = 0;
+  kv::RecordFetcher fetcher(rows, {});
+  const auto is_fetched = [&](const std::string& key) {
+    return mode == ReadMode::blocking && pending(key) == nullptr;
+  };
+  if (mode == ReadMode::blocking)
+    for (const NamedKey& named : reads.keys)
+      if (std::string key = row_key(RowKind::key, named.key); is_fetched(key))
+        fetcher.add(std::move(key), named.with_value ? named.slice : no_bytes);
   for (const NamedKey& named : reads.keys) {
     const std::string key = row_key(RowKind::key, named.key);
     const Result<std::optional<SharedBytes>> stored =
-        get(key, named.with_value ? named.slice : no_bytes);
+        is_fetched(key) ? fetcher.next() : get(key, named.with_value ? named.slice : no_bytes);
     if (!stored) return stored.error();
     KeyState& state = seen.read.keys.emplace_back();
     if (!*stored) continue;

@@ -133,11 +133,13 @@ void PageServer::scan(const SharedReading& reading) {
   view.source.time = term_.journal.key_time() + term_.journal.lead();
   PageCall request = reading->request;
   if (view.settled) request.range = common_range(request.range, *view.settled);
-  auto job = [wanted = std::move(request), source = view.source](const Rows& rows) {
-    return scan_page(rows, wanted, source);
+  auto job = [wanted = std::move(request), source = view.source](const Rows& rows,
+                                                                 const StepTimer& timer) {
+    return scan_page(rows, wanted, source, timer);
   };
-  term_.effects.offload(std::move(job),
-                        [this, reading](Outcome<Page> page) { scanned(reading, std::move(page)); });
+  term_.effects.offload_steps<Page>(
+      std::move(job), reading->call.deadline,
+      [this, reading](Outcome<Page> page) { scanned(reading, std::move(page)); });
 }
 
 void PageServer::scanned(const SharedReading& reading, Outcome<Page> page) {

@@ -93,6 +93,8 @@ class QueryRun {
         merged = *std::move(owned);
       else
         merged = co_await gather_page(client_, route_, page_read());
+      // The rounds before an overloaded one make a short page.
+      if (!merged && merged.error().code == FailureCode::overloaded && page_.examined > 0) break;
       if (auto failure = take(std::move(merged))) co_return *failure;
     } while (more_ && keys_.limit > 0 && bytes_ < kv::query_page_bytes_max &&
              client_.clock().now() < enough);

@@ -10,6 +10,7 @@
 #include "kv/storage/tables.hpp"
 #include "tests/kv/key_index.hpp"
 #include "tests/kv/transfer_steps.hpp"
+#include "tests/support/step_timers.hpp"
 
 #include <string>
 #include <vector>
@@ -32,7 +33,8 @@ NameOrder order_of(std::uint32_t keys, std::uint32_t arc = arc1.arc) {
 }
 
 NamePage read(TransferHost& host, const NameOrder& order, const NameLimits& limits = {}) {
-  Result<NamePage> page = read_names(host.db(), order, limits, ReadMode::blocking);
+  Result<NamePage> page =
+      read_names(host.db(), order, limits, ReadMode::blocking, always_pausing).finish();
   REQUIRE(page);
   return std::move(*page);
 }
@@ -87,7 +89,7 @@ TEST_CASE("a page is bounded by the bytes that it reads, in either table format"
   CHECK(names_of(page) == numbered(0, separated ? 30 : 5));
   CHECK(page.end == (separated ? "" : name_of(5)));
   CHECK(page.keys.at(3).live.at(0).size == size);
-  CHECK(read_names(t.a().db(), order, {}, ReadMode::cached).has_value() == separated);
+  CHECK(read_names(t.a().db(), order, {}, ReadMode::cached).finish().has_value() == separated);
 
   PageOrder last;
   last.arc_count = order.arc_count;
@@ -182,7 +184,8 @@ TEST_CASE("keys that an earlier build has written get their names", "[names]") {
   engine::Batch forget;
   for (unsigned key = 0; key < few; ++key) remove_name(forget, key_of(key));
   REQUIRE(t.a().db().commit_sync(std::move(forget), engine::Durability::disk));
-  const Result<NamePage> unknown = read_names(t.a().db(), order_of(100), {}, ReadMode::blocking);
+  const Result<NamePage> unknown =
+      read_names(t.a().db(), order_of(100), {}, ReadMode::blocking).finish();
   REQUIRE_FALSE(unknown);
   CHECK(unknown.error().code == ErrorCode::unsupported);
   build_key_index(t.a().db());

@@ -6,6 +6,7 @@
 #include "tests/kv/transfer_fixture.hpp"
 #include "tests/kv/transfer_steps.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/step_timers.hpp"
 
 namespace page_scan_test {
 
@@ -40,7 +41,7 @@ std::vector<std::string> numbered(unsigned from, unsigned to) {
 }
 
 Page read(engine::Db& db, const PageOrder& order, const PageLimits& limits = {}) {
-  Result<Page> page = order.backwards ? read_last(db, order, limits) : read_page(db, order, limits);
+  Result<Page> page = read_page(db, order, limits, always_pausing).finish();
   REQUIRE(page.has_value());
   return std::move(*page);
 }

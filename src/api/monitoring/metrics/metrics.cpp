@@ -23,6 +23,7 @@ std::string Metrics::text(MetricsFormat format) const {
   const strong::Report shards = instruments_.shards();
   const std::vector<Instruments::Database> databases = instruments_.all_databases(shards);
   write_shards(out, shards);
+  write_read_pool(out, instruments_.read_waits);
   write_storage(out, databases);
   write_storage_health(out, databases, instruments_.storage());
   write_workers(out, instruments_.workers());

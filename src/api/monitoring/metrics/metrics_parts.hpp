@@ -24,6 +24,7 @@ void write_cluster(Exposition& out, const Instruments& instruments, WallTime now
 void write_regions(Exposition& out, const Vitals& vitals);
 void write_clocks(Exposition& out, const Instruments& instruments);
 void write_hints(Exposition& out, const Instruments& instruments, const Vitals& vitals);
+void write_read_pool(Exposition& out, const Histogram* waits);
 void write_storage(Exposition& out, const std::vector<Instruments::Database>& databases);
 void write_storage_health(Exposition& out, const std::vector<Instruments::Database>& databases,
                           const StorageReport& report);

@@ -59,6 +59,12 @@ constexpr bool holds_histograms<kv::By<Label, Value>> = holds_histograms<Value>;
 
 }  // namespace
 
+void write_read_pool(Exposition& out, const Histogram* waits) {
+  out.histogram("ouro_read_pool_wait_seconds",
+                "Time that lookups and steps of pages waited for a read thread.");
+  if (waits != nullptr) out.sample(waits->counts(), times, 1e9);
+}
+
 void write_statistics(Exposition& out, const std::vector<const kv::Statistics*>& loops) {
   kv::for_each_statistic([&]<class Member>(const char* short_name, const char* help,
                                            Member kv::Statistics::*member, auto... labels) {

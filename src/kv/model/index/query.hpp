@@ -5,6 +5,7 @@
 #include "kv/model/index/filter.hpp"
 #include "kv/request.hpp"
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -58,7 +59,8 @@ struct QueryPage {
   std::uint64_t examined = 0;     ///< Keys whose values were tested.
   /// Continues the query; empty after the last page. Other pages may be short or empty.
   std::string cursor;
-  std::vector<std::string> missed;  ///< As Listing::missed.
+  std::vector<std::string> missed;    ///< As Listing::missed.
+  std::chrono::nanoseconds waited{};  ///< As Listing::waited.
 };
 
 }  // namespace ouro::kv

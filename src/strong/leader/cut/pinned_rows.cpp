@@ -97,6 +97,18 @@ class RowsWithPins final : public Rows {
   std::shared_ptr<const engine::Snapshot> snapshot() const override { return rows_->snapshot(); }
 
  private:
+  Status get_group(std::span<engine::Lookup> lookups, engine::ReadOptions options) const override {
+    const auto* const pin = dynamic_cast<const SnapshotAtPin*>(options.snapshot);
+    if (pin != nullptr) options.snapshot = pin->stored.get();
+    if (Status read = rows_->get(lookups, options); !read || pin == nullptr) return read;
+    PrefixedLookups images(0, pin->prefix, lookups);
+    if (Status read = rows_->get(images.lookups, options); !read) return read;
+    for (std::size_t i = 0; i < lookups.size(); ++i)
+      if (const std::optional<SharedBytes>& image = images.lookups[i].value)
+        lookups[i].value = image->empty() ? std::nullopt : image;
+    return {};
+  }
+
   std::shared_ptr<const Rows> rows_;
 };
 

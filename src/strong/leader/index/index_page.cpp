@@ -5,6 +5,7 @@
 #include "kv/model/index/query_plan.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/scan/query_rows.hpp"
+#include "kv/scan/record_fetcher.hpp"
 #include "strong/leader/key_remover.hpp"
 #include "strong/leader/page_filler.hpp"
 #include "strong/leader/reverse_scan.hpp"
@@ -72,28 +73,43 @@ class IndexWalk {
     const IndexRange& wanted;
     const PageSource& source;
     const IndexStateRow& state;
+    const StepTimer& timer;
   };
 
   explicit IndexWalk(Parts parts) : with_(parts), bounds_{parts.wanted.start, parts.wanted.end} {}
 
-  Outcome<Page> run() {
-    std::vector<kv::PositionRange> ranges{bounds_};
+  Steps<Outcome<Page>> run() {
+    std::vector<kv::PositionRange> ranges(1, bounds_);
     if (!with_.wanted.query.empty()) ranges = plan_query();
     if (with_.request.reverse) std::ranges::reverse(ranges);
-    for (kv::PositionRange& range : ranges) {
-      range.intersect(bounds_);
-      for_each_row(range, with_.request.reverse, [this](const ParsedIndexRow& row, bool owned) {
-        while (!oversized_.empty() && precedes(oversized_.back(), row)) visit_oversized();
-        visit(row, owned);
-        return true;
-      });
+    while (true) {
+      walk(ranges);
+      if (failure_) co_return std::move(*failure_);
+      if (!page_.more || is_full() || with_.timer.is_late()) break;
+      (with_.request.reverse ? bounds_.end : bounds_.start) = std::exchange(found_.next, {});
+      page_.more = step_is_over_ = false;
+      co_await end_of_step;
     }
-    while (!oversized_.empty()) visit_oversized();
-    if (failure_) return std::move(*failure_);
-    return std::move(page_);
+    co_return std::move(page_);
   }
 
  private:
+  /// Until the page is complete or the step is over.
+  void walk(std::vector<kv::PositionRange>& ranges) {
+    for (kv::PositionRange& range : ranges) {
+      range.intersect(bounds_);
+      for_each_row(range, with_.request.reverse, [this](ParsedIndexRow row, bool owned) {
+        while (!stopped() && !oversized_.empty() && precedes(oversized_.back(), row))
+          visit_oversized();
+        visit(std::move(row), owned);
+        return true;
+      });
+    }
+    while (!stopped() && !oversized_.empty()) visit_oversized();
+    examine_queued();
+  }
+
+  bool is_full() const { return filler_.full() || visited_ >= shard_page_visited_max; }
   bool stopped() const { return page_.more || failure_.has_value(); }
   bool precedes(const ParsedIndexRow& a, const ParsedIndexRow& b) const {
     return with_.request.reverse ? b.entry.position < a.entry.position
@@ -158,6 +174,7 @@ class IndexWalk {
                                         "too many keys are too large for index " +
                                             with_.state.index->spec.name +
                                             ": shrink or delete those that its status names"};
+                   keys_.add(row_key(RowKind::key, marker.key()), {});
                    const KeyRow row = read_key(marker.key());
                    std::string position = listed_position(marker.key(), row);
                    if (!position.empty() && bounds_.contains(position))
@@ -170,17 +187,15 @@ class IndexWalk {
     visited_ = 0;  // every page reads these keys, and must still advance
   }
 
-  /// Its ETag is 0 if the key is absent, or cannot be read.
-  KeyRow read_key(std::string_view key, ByteSlice body = {}) {
-    const std::string row_name = row_key(RowKind::key, key);
-    const auto stored =
-        with_.rows.get(row_name, {.snapshot = with_.source.snapshot.get(), .body = body});
+  /// Takes the next row of keys_. Its ETag is 0 if the key is absent, or cannot be read.
+  KeyRow read_key(std::string_view key) {
+    const Result<std::optional<SharedBytes>> stored = keys_.next();
     if (!stored) failure_ = storage_failure(stored.error());
     const std::optional<SharedBytes> bytes = stored ? *stored : std::nullopt;
     if (!bytes) return {};
     visited_ += key_read_cost + bytes->size();
     std::optional<KeyRow> row = decode_key_row(*bytes);
-    if (!row) failure_ = storage_failure(corrupt_row(row_name));
+    if (!row) failure_ = storage_failure(corrupt_row(row_key(RowKind::key, key)));
     if (!row || (with_.source.ended && with_.source.ended->contains(row->lease))) return {};
     return std::move(*row);
   }
@@ -223,28 +238,57 @@ class IndexWalk {
                std::string_view(entry.position).substr(with_.wanted.partition.size()));
   }
 
-  /// Ends the page before `row` if it is full.
+  /// Ends the page before `row` if it is full, or if the step is over.
   bool admits(const ParsedIndexRow& row) {
     if (stopped()) return false;
-    page_.more = filler_.full() || visited_ >= shard_page_visited_max;
+    page_.more = is_full() || step_is_over_;
     if (page_.more) found_.next = kv::end_before(row.entry.position, with_.request.reverse);
-    visited_ += index_row_cost + row.entry.position.size();
     return !page_.more;
   }
 
-  void visit(const ParsedIndexRow& row, bool owned) {
-    if (admits(row) && owned && may_list(row.entry)) examine(row, is_outlined_by_head(row.entry));
+  bool is_listed_elsewhere(const ParsedIndexRow& at) const {
+    const auto known = listed_elsewhere_.find(at.key());
+    return known != listed_elsewhere_.end() && known->second != at.entry.position;
+  }
+
+  void visit(ParsedIndexRow row, bool owned) {
+    if (!admits(row)) return;
+    std::optional<ByteSlice> body;
+    if (owned && may_list(row.entry) && !is_listed_elsewhere(row))
+      body = is_outlined_by_head(row.entry) ? no_bytes : ByteSlice();
+    enqueue(std::move(row), body);
   }
 
   void visit_oversized() {
-    if (admits(oversized_.back())) examine(oversized_.back(), false);
+    if (!admits(oversized_.back())) return;
+    enqueue(std::move(oversized_.back()), ByteSlice());
     oversized_.pop_back();
   }
 
-  void examine(const ParsedIndexRow& at, bool by_head) {
-    const auto known = listed_elsewhere_.find(at.key());
-    if (known != listed_elsewhere_.end() && known->second != at.entry.position) return;
-    KeyRow row = read_key(at.key(), by_head ? no_bytes : ByteSlice());
+  /// `body`: what to read of the row's key, if anything.
+  void enqueue(ParsedIndexRow row, std::optional<ByteSlice> body) {
+    if (body) keys_.add(row_key(RowKind::key, row.key()), *body);
+    ahead_.emplace_back(std::move(row), body.has_value());
+    // As many as would fill the page, and more once keys have failed to match.
+    const std::size_t wanted =
+        std::max<std::size_t>(with_.request.items_max, found_.examined) - page_.items.size();
+    if (ahead_.size() < std::min(wanted, kv::fetched_group_max)) return;
+    examine_queued();
+    step_is_over_ = with_.timer.step_is_over();
+  }
+
+  void examine_queued() {
+    for (const auto& [row, is_read] : ahead_) {
+      if (!admits(row)) break;
+      visited_ += index_row_cost + row.entry.position.size();
+      if (is_read) examine(row);
+    }
+    ahead_.clear();
+  }
+
+  void examine(const ParsedIndexRow& at) {
+    if (is_listed_elsewhere(at)) return keys_.skip();
+    KeyRow row = read_key(at.key());
     ++found_.examined;
     const std::size_t size = row.value_size();
     const bool unread = row.value.size() < size;
@@ -267,7 +311,11 @@ class IndexWalk {
   }
 
   const Parts with_;
-  const kv::PositionRange bounds_;
+  kv::PositionRange bounds_;  // what is left
+  kv::RecordFetcher<const Rows> keys_{with_.rows, {.snapshot = with_.source.snapshot.get()}};
+  std::vector<std::pair<ParsedIndexRow, bool>>
+      ahead_;  // not examined yet; true if keys_ has its key
+  bool step_is_over_ = false;
   kv::QueryBody query_;
   std::unique_ptr<kv::QueryPlan> plan_;    // null for a scan
   std::vector<ParsedIndexRow> oversized_;  // matches that are still ahead, the nearest last
@@ -284,11 +332,15 @@ class IndexWalk {
 
 }  // namespace
 
-Outcome<Page> scan_index_page(const Rows& rows, const PageCall& request, const IndexRange& wanted,
-                              const PageSource& source) {
+Steps<Outcome<Page>> scan_index_page(const Rows& rows, const PageCall& request,
+                                     const IndexRange& wanted, const PageSource& source,
+                                     const StepTimer& timer) {
   const Outcome<IndexStateRow> state = queryable_state(rows, wanted.index, source);
-  if (!state) return state.error();
-  return IndexWalk({rows, request, wanted, source, *state}).run();
+  if (!state) co_return state.error();
+  IndexWalk walk({rows, request, wanted, source, *state, timer});
+  Steps<Outcome<Page>> steps = walk.run();
+  while (!steps.resume()) co_await end_of_step;
+  co_return steps.finish();
 }
 
 Outcome<RowProjection> projection_of(const PageCall& request) {

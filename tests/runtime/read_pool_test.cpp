@@ -1,6 +1,7 @@
-#include "base/lane_pool.hpp"
+#include "runtime/read_pool.hpp"
 
 #include "tests/support/catch.hpp"
+#include "tests/support/step_timers.hpp"
 
 #include <deque>
 #include <memory>
@@ -8,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-namespace ouro::lane_pool_test {
+namespace ouro::read_pool_test {
 namespace {
 
 /// Runs a job when the test says so.
@@ -31,7 +32,7 @@ struct Pool {
   explicit Pool(std::size_t count) {
     std::vector<std::unique_ptr<Lane>> owned;
     for (std::size_t i = 0; i < count; ++i) owned.push_back(std::make_unique<HandLane>(lanes));
-    pool = std::make_unique<LanePool>(std::move(owned));
+    pool = std::make_unique<ReadPool>(std::move(owned), clock);
   }
   HandLane& busy() {
     for (HandLane* lane : lanes)
@@ -39,8 +40,9 @@ struct Pool {
     throw std::runtime_error("no lane has anything to do");
   }
 
+  HandClock clock;
   std::vector<HandLane*> lanes;
-  std::unique_ptr<LanePool> pool;
+  std::unique_ptr<ReadPool> pool;
 };
 
 TEST_CASE("jobs go to lanes that are free, and a lane that is held up holds up none of them") {
@@ -81,4 +83,4 @@ TEST_CASE("what still waits when the lanes go is let go of unrun") {
 }
 
 }  // namespace
-}  // namespace ouro::lane_pool_test
+}  // namespace ouro::read_pool_test

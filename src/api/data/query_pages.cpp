@@ -35,9 +35,10 @@ class QueryPages final : public PageSource {
     if (!page) co_return page.error();
     std::string text = request.lines ? match_lines(*page) : query_page_json(*page, *query_.body);
     const bool more = !page->cursor.empty();
+    const kv::Journey journey{.read_pool = page->waited};
     co_return EncodedPage{
-        std::move(text),         page->items.size(), more, std::move(page->cursor),
-        std::move(page->missed), page->examined,     {},   page->totals.overall.count > 0};
+        std::move(text),         page->items.size(), more,    std::move(page->cursor),
+        std::move(page->missed), page->examined,     journey, page->totals.overall.count > 0};
   }
 
  private:

@@ -82,12 +82,13 @@ std::string_view json_characters(std::string_view quoted, std::string& buffer) {
   return buffer;
 }
 
-void append_json_string(std::string& out, std::string_view text) {
+[[gnu::flatten]] void append_json_string(std::string& out, std::string_view text) {
   constexpr std::string_view hex_digits = "0123456789abcdef";
   out += '"';
   for (; copy_plain_run(text, out); text.remove_prefix(1)) {
     out += '\\';
-    if (const std::size_t index = escapable.find(text.front()); index != std::string_view::npos) {
+    const std::size_t index = text.front() == '"' ? 0 : escapable.find(text.front());
+    if (index != std::string_view::npos) {
       out += escape_letters[index];
     } else {
       out += text.front() < 0x10 ? "u000" : "u001";

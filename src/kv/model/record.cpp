@@ -196,9 +196,9 @@ bool read_receipts(Reader& reader, char version, Object& object) {
   return strict.ok();
 }
 
-/// Reads all but the value, and its size into `value_size`.
-void read_sibling(Reader& reader, StrictReader& strict, char version, Sibling& sibling,
-                  std::size_t& value_size) {
+/// Reads all but the value, and its size into `value_size`. Scans run it for every field.
+[[gnu::flatten]] void read_sibling(Reader& reader, StrictReader& strict, char version,
+                                   Sibling& sibling, std::size_t& value_size) {
   sibling.dot = read_dot(strict);
   sibling.stamp.packed = reader.fixed<std::uint64_t>();
   if (version >= dated_record_version)

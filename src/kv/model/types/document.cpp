@@ -46,7 +46,10 @@ const Sibling* expiry_entry(const DocumentFields& fields) {
 /// `fields` are sorted, and none is at or below another's leaf. Parents need no marker.
 std::string text_of_fields(const DocumentFields& fields) {
   if (fields.empty()) return {};
+  std::size_t size = 0;
+  for (const DocumentField& field : fields) size += field.path.size() + field.text.size() + 4;
   std::string out = "{";
+  out.reserve(size);
   std::vector<std::string_view> open = {{}};  // the paths of the objects that are not closed yet
   for (const DocumentField& field : fields) {
     for (; !field.path.starts_with(open.back()); open.pop_back()) out += '}';

@@ -1,5 +1,6 @@
 #include "kv/model/types/member_key.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace ouro::kv {
@@ -20,6 +21,8 @@ void append_escaped(std::string& out, std::string_view name) {
 }
 
 std::optional<std::string> unescaped(std::string_view bytes) {
+  const auto is_special = [](char c) { return c == name_terminator || c == name_escape; };
+  if (std::ranges::none_of(bytes, is_special)) return std::optional<std::string>(bytes);
   std::string name;
   name.reserve(bytes.size());
   for (std::size_t i = 0; i < bytes.size(); ++i) {

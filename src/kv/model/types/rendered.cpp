@@ -37,7 +37,8 @@ std::optional<FoundValue> rendered(const std::vector<Sibling>& live, WallTime no
     value.content_type = "application/json";
     value.meta = document_meta(live, now);
     value.etag = composite_etag(live, now);
-    value.expires = document_expiry(live, now).value_or(DocumentExpiry()).expires;
+    if (std::ranges::any_of(live, [](const Sibling& entry) { return entry.expires != 0; }))
+      value.expires = document_expiry(live, now).value_or(DocumentExpiry()).expires;
   } else {
     const CounterState counter(live, now);
     if (counter.is_deleted()) return std::nullopt;
@@ -54,6 +55,7 @@ std::optional<FoundValue> rendered(const std::vector<Sibling>& live, WallTime no
 std::string composite_etag(const std::vector<Sibling>& live, WallTime now, std::string_view sum) {
   // Floors in hidden entries change a counter's value without changing its visible dots.
   std::string named(sum);
+  named.reserve(sum.size() + live.size() * sizeof(Dot));
   const DotSet replaced = replaced_fields(live).entries;
   for (const Sibling& entry : live) {
     if (!is_visible(entry, now) || replaced.contains(entry.dot)) continue;

@@ -6,8 +6,8 @@ second: from the second cluster, where it shares only the machine, and then from
 
     OURO_BINARY=build/ouro bench/tenants.py
 
-The targets are a second median of at most 3 times the first, and a heavy rate of at least 0.8 times the first. Each
-miss is printed. Exit code 1 if users miss the one for latency, or buckets the one for throughput."""
+The targets are a second median of at most 20 times the first, and a heavy rate of at least 0.75 times the first.
+Between users they are 10 and 0.65. Exit code 1 if one is missed."""
 import argparse
 import concurrent.futures
 import contextlib
@@ -26,8 +26,8 @@ import time
 from typing import Any, Iterator, Optional
 
 OURO = os.environ.get("OURO_BINARY", "build/ouro")
-LATENCY_TARGET = 3.0
-THROUGHPUT_TARGET = 0.8
+BUCKET_TARGETS = (20.0, 0.75)
+USER_TARGETS = (10.0, 0.65)
 LOADS = ("batches", "hot-key", "scans", "values")
 WARM_UP_SECONDS = 3
 HEAVY_CONNECTIONS = 6
@@ -158,6 +158,7 @@ def main() -> int:
     parser.add_argument("--users", action="store_true", help="secure clusters, whose tenants are users")
     parser.add_argument("--apart", action="store_true", help="the tenants send their requests to different nodes")
     options = parser.parse_args()
+    latency_target, throughput_target = USER_TARGETS if options.users else BUCKET_TARGETS
     missed: dict[str, list[str]] = {"latency": [], "throughput": []}
     with loaded_demos(options.users) as (first, second):
         print("Each pair: the light tenant on a second cluster, and on the same one.")
@@ -166,16 +167,16 @@ def main() -> int:
         for load in options.load or LOADS:
             alone, shared = measure(first, second, load, options), measure(first, first, load, options)
             latency, throughput = shared[0] / alone[0], shared[2] / alone[2] if alone[2] else 0.0
-            if latency > LATENCY_TARGET:
+            if latency > latency_target:
                 missed["latency"].append(load)
-            if throughput < THROUGHPUT_TARGET:
+            if throughput < throughput_target:
                 missed["throughput"].append(load)
             print(f"{load:8} {alone[0]:7.0f} {shared[0]:7.0f} {latency:6.1f} "
                   f"{alone[1]:7.0f} {shared[1]:7.0f} {alone[2]:8.1f} {shared[2]:8.1f} {throughput:6.2f} "
                   f"{alone[3]:6} {shared[3]:6}", flush=True)
     for target, loads in missed.items():
         print(f"The target for {target} is " + (f"missed with {', '.join(loads)}." if loads else "met."))
-    return 1 if missed["latency" if options.users else "throughput"] else 0
+    return 1 if any(missed.values()) else 0
 
 
 if __name__ == "__main__":

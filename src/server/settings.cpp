@@ -216,7 +216,7 @@ constexpr std::array table{
     plain<&Config::no_fair_pacing>(
         {.name = "no_fair_pacing",
          .kind = Kind::truth,
-         .help = "Do not slow down a heavy user or bucket whose requests delay lighter ones.",
+         .help = "Let event loops run requests as they arrive, not fairly by user or bucket.",
          .live = true}),
     plain<&Config::read_only>({.name = "read_only",
                                .kind = Kind::truth,

@@ -45,6 +45,7 @@ suites += {'node': [
     'seeding_test.cpp',
     'key_report_test.cpp',
     'late_write_test.cpp',
+    'loop_queue_test.cpp',
     'list_test.cpp',
     'list_sim_test.cpp',
     'message_bytes_test.cpp',

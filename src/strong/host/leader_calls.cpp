@@ -35,6 +35,7 @@ struct LeaderCalls::Call {
   std::optional<ShardReply> reply{};
 
   void finish(ShardReply result) {
+    writing.reset();
     if (!timer) return;
     reply.emplace(std::move(result));
     timer->wake();
@@ -157,7 +158,7 @@ void LeaderCalls::start(const std::shared_ptr<Call>& call) {
   WorkTracker::Token writing = term->writers().token();
   call->kind =
       term->machine().serve(std::exchange(call->request, {}), call->deadline, Responder(call));
-  if (call->kind == RequestClass::write) call->writing = std::move(writing);
+  if (call->kind == RequestClass::write && !call->reply) call->writing = std::move(writing);
   if (call->flow.large && call->kind != RequestClass::read && unproposed_ == before)
     unlogged_.push_back({call, bytes});
 }

@@ -82,7 +82,7 @@ class Node::Impl {
         nursery_(world.control().executor(), world.control().clock()) {
     while (run_ == 0) run_ = world.control().random().next();
     log_worker_events(world_);
-    usage_.paces = !config_.no_fair_pacing;
+    set_fairness(config_);
   }
 
   // The databases and lanes go first: with them goes whatever waits for them, while what it refers
@@ -297,12 +297,17 @@ class Node::Impl {
     co_return;
   }
 
+  void set_fairness(const NodeConfig& config) {
+    usage_.paces = !config.no_fair_pacing;
+    storage_.read_lanes->set_background_weight(kv::background_weight(config.background_priority));
+  }
+
   Task<void> change_here(NodeConfig config) {
     administration_->set_rate(pace_limits(config), world_.loop_count(),
                               config.region_bytes_per_second);
     world_.region_links().set_bulk_rate(config.region_bytes_per_second);
     scrub_->change(config);
-    usage_.paces = !config.no_fair_pacing;
+    set_fairness(config);
     co_await access_->change(config);
     const LoopServices::Terms terms{config.http_names, pace_limits(config), config.slow_request,
                                     config.query_plus_literal};

@@ -214,25 +214,5 @@ TEST_CASE("pieces get their turns one after the other at the rate that holds") {
   CHECK(pace.admit(start, 1) == start + 250ms);
 }
 
-TEST_CASE("a scan shares what background work gets while clients are served, and only then") {
-  Pace pace({mebi, mebi});
-  const Instant now{1s};
-  CHECK(pace.admit_scan(now, mebi, now + 1h) == now);
-  pace.request(now, 1ms, Served::read);
-  CHECK(pace.admit_scan(now, mebi, now + 1h) == now);
-  CHECK(pace.admit(now, mebi) == now + 1s);
-  CHECK(pace.admit_scan(now, mebi, now + 1h) == now + 2s);
-  CHECK(pace.admit_scan(now + 1s, mebi, now + 1h) == now + 1s);
-}
-
-TEST_CASE("scans that cannot wait for their turn leave no debt to other work") {
-  Pace pace({mebi, mebi});
-  const Instant now{1s};
-  pace.request(now, 1ms, Served::read);
-  pace.admit(now, mebi);
-  for (int i = 0; i < 10; ++i) CHECK(pace.admit_scan(now, mebi, now + 100ms) == now + 100ms);
-  CHECK(pace.admit(now, mebi) == now + 1s);
-}
-
 }  // namespace
 }  // namespace ouro::kv::pace_test

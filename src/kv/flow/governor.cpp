@@ -26,10 +26,4 @@ Task<void> ForegroundGovernor::admit(std::size_t bytes) {
   if (queue_ != nullptr && !queue_->try_inline()) co_await queue_->turn();
 }
 
-Task<void> ForegroundGovernor::admit_scan(std::size_t bytes, Instant latest) {
-  pace_.set_wall(clock_.now(), clock_.wall());
-  const Instant turn = pace_.admit_scan(clock_.now(), bytes, latest);
-  if (turn > clock_.now()) co_await sleep_until(clock_, turn);
-}
-
 }  // namespace ouro::kv

@@ -46,8 +46,6 @@ class ForegroundGovernor final : public Governor {
   ForegroundGovernor(Clock& clock, Pace::Limits limits, LoopQueue* queue = nullptr)
       : clock_(clock), pace_(limits), queue_(queue) {}
   Task<void> admit(std::size_t bytes) override;
-  /// A scan has read so much, and goes on when this completes: see Pace::admit_scan().
-  Task<void> admit_scan(std::size_t bytes, Instant latest);
 
   std::uint64_t bytes_per_second() const noexcept { return pace_.bytes_per_second(); }
 

@@ -56,7 +56,6 @@ void Pace::set_wall(Instant now, WallTime wall) {
 void Pace::request(Instant now, Duration latency, Served what) {
   roll(now);
   ++asked_;
-  idle_at_ = now + window_time;
   if (window_ == Window::listening && now - latency < window_begun_ + calming_time) return;
   std::vector<Duration>& window = requests_[static_cast<std::size_t>(what)].window;
   // Beyond the bound a later one takes the place of an earlier one.
@@ -94,11 +93,6 @@ Instant Pace::admit(Instant now, std::size_t bytes) {
   free_at_ = turn + time_for(bytes, rate_);
   moved_ += bytes;
   return turn;
-}
-
-Instant Pace::admit_scan(Instant now, std::size_t bytes, Instant latest) {
-  if (now >= idle_at_) return now;
-  return free_at_ > latest ? latest : std::min(admit(now, bytes), latest);
 }
 
 void Pace::roll(Instant now) {

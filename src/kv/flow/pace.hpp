@@ -50,10 +50,6 @@ class Pace {
   /// When `bytes` more may be moved: `now` or later. Counts them as moved then.
   Instant admit(Instant now, std::size_t bytes);
 
-  /// The same for a scan, for which somebody waits: `now` where no client was served lately, and
-  /// never after `latest`. What goes before its turn is not counted: others would wait for ever.
-  Instant admit_scan(Instant now, std::size_t bytes, Instant latest);
-
   std::uint64_t bytes_per_second() const noexcept { return rate_; }
 
   /// Other limits from now on.
@@ -82,7 +78,6 @@ class Pace {
   Limits limits_;
   std::uint64_t rate_ = 0;
   Instant free_at_{};
-  Instant idle_at_{};  // if no more requests come
   Window window_ = Window::free;
   Instant window_begun_{}, window_end_{};
   Duration wall_ahead_{};             // of Instants, but for whole rounds

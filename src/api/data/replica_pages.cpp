@@ -1,6 +1,7 @@
 // The pages of a `siblings` or `lww` bucket.
 #include "api/data/page_source.hpp"
 #include "api/data/scan_json.hpp"
+#include "api/http/meter.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/url.hpp"
 
@@ -19,7 +20,8 @@ Problem problem_with_list(const kv::Failure& failure) {
 
 class ReplicaPages final : public PageSource {
  public:
-  ReplicaPages(kv::Lister& lister, kv::List list) : lister_(lister), list_(std::move(list)) {}
+  ReplicaPages(kv::Lister& lister, LoopQueue& queue, kv::List list)
+      : lister_(lister), queue_(queue), list_(std::move(list)) {}
 
   Task<Checked<EncodedPage>> read(PageRequest request) override {
     kv::List list = list_;
@@ -28,6 +30,7 @@ class ReplicaPages final : public PageSource {
     list.deadline = request.deadline;
     kv::Outcome<kv::Listing> listing = co_await lister_.list(std::move(list));
     if (!listing) co_return problem_with_list(listing.error());
+    if (!queue_.try_inline()) co_await queue_.turn();
     std::string text = (request.lines ? listing_lines : listing_json)(*listing, list_.values);
     if (request.lines && listing->partial) text += partial_line();
     EncodedPage page{std::move(text), listing->items.size(), listing->more,
@@ -38,6 +41,7 @@ class ReplicaPages final : public PageSource {
 
  private:
   kv::Lister& lister_;
+  LoopQueue& queue_;
   const kv::List list_;
 };
 
@@ -55,7 +59,7 @@ void set_missed(HttpResponse& response, const std::vector<std::string>& missed) 
 }
 
 std::unique_ptr<PageSource> replica_pages(const Services& services, kv::List list) {
-  return std::make_unique<ReplicaPages>(services.lister, std::move(list));
+  return std::make_unique<ReplicaPages>(services.lister, services.meter.queue(), std::move(list));
 }
 
 }  // namespace ouro::api

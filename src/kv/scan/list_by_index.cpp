@@ -6,6 +6,7 @@
 #include "kv/scan/query_cursor.hpp"
 #include "kv/scan/query_round.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/loop_queue.hpp"
 #include "runtime/on_lane.hpp"
 
 #include <algorithm>
@@ -233,6 +234,8 @@ Task<Outcome<ToldNames>> ListPath::read_round(QueryRun& query, NameOrder order) 
   order.end = query.range.end;
   auto read =
       co_await names_.read(run.view, std::move(order), list.quorum(), run.survey, list.deadline);
+  LoopQueue& queue = parts_.with.loop.queue();
+  if (!queue.try_inline()) co_await queue.turn();
   if (!read) co_return read.error();
   std::optional<ToldNames>& rows = *read;
   if (!rows) co_return needs_filtered_scan();  // a key index is incomplete

@@ -2,6 +2,7 @@
 #include "kv/model/failure.hpp"
 #include "kv/scan/list_run.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/loop_queue.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -35,6 +36,8 @@ Task<std::optional<Outcome<Listing>>> ListPath::by_name(Run& run) {
     order.keys = static_cast<std::uint32_t>(request.limit + 1 - items.size());
     auto read =
         co_await names_.read(run.view, order, request.quorum(), run.survey, request.deadline);
+    LoopQueue& queue = parts_.with.loop.queue();
+    if (!queue.try_inline()) co_await queue.turn();
     if (!read && read.error().code == FailureCode::overloaded && !items.empty()) break;
     if (!read) co_return Outcome<Listing>(read.error());
     if (!*read) co_return std::nullopt;

@@ -202,7 +202,9 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
   std::vector<const api::NodeDocuments*> all;
   for (const auto& services : loops) all.push_back(&services->documents);
   documents.connect(std::move(all));
-  documents.provide("slow", [this](api::DocumentRequest) { return tell_slow(); });
+  documents.provide("slow", [this](const api::DocumentRequest& request) {
+    return tell_slow(request.parameter("fields") == "1");
+  });
   documents.provide("hints", [this](api::DocumentRequest) { return tell_hints(); });
   documents.provide("hot-keys", [this](api::DocumentRequest) { return tell_hot_keys(); });
   parts_.strong->set_governor(index, governor);
@@ -385,8 +387,8 @@ Task<std::string> LoopServices::tell_hints() const {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   co_return api::hints_json(hint_sender->report(), *view, loop.clock().wall());
 }
-Task<std::string> LoopServices::tell_slow() const {
-  co_return api::slow_json(slow_requests.list());
+Task<std::string> LoopServices::tell_slow(bool with_fields) const {
+  co_return api::slow_json(slow_requests.list(), with_fields);
 }
 Task<std::string> LoopServices::tell_liveness() const {
   api::ClusterLook look;

@@ -210,7 +210,8 @@ Task<HttpResponse> pages_response(Call call, Checked<OpenedList> list) {
       co_await read_recorded_page(call.services, account, *list->source, list->first);
   if (!page) co_return problem_response(page.error(), call.asked);
   set_missed(response, page->missed);
-  if (page->items == 0 && !page->has_totals && list->first.cursor.empty()) {
+  if (page->items == 0 && !page->has_totals && list->first.cursor.empty() &&
+      (list->query || !page->more)) {
     const std::optional<std::string> warning = co_await explain_empty_page(call, *list);
     if (warning) add_warning(response, *warning);
   }

@@ -20,7 +20,7 @@ void add_key(Json& entry, const kv::KeyName& name) {
 
 }  // namespace
 
-std::string slow_json(const std::vector<kv::SlowRequest>& slow) {
+std::string slow_json(const std::vector<kv::SlowRequest>& slow, bool with_fields) {
   Json requests = Json::array();
   for (const kv::SlowRequest& request : slow) {
     Json entry{{"at", rfc3339(request.at)},
@@ -32,7 +32,7 @@ std::string slow_json(const std::vector<kv::SlowRequest>& slow) {
     entry["route"] = request.route;
     entry["status"] = request.status;
     entry["request_id"] = request.request_id;
-    if (!request.fields.empty()) entry["fields"] = request.fields;
+    if (with_fields && !request.fields.empty()) entry["fields"] = request.fields;
     request.for_each_detail([&entry](const char* name, const auto& value) { entry[name] = value; });
     for (const auto& [name, stage] : kv::journey_stages)
       if (const auto time = request.stages.*stage / std::chrono::microseconds(1); time > 0)

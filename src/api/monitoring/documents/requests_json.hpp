@@ -12,7 +12,7 @@
 namespace ouro::api {
 
 /// {"requests":[{"at","op","bucket","key" or "key_base64","time_us","outcome"}]}
-std::string slow_json(const std::vector<kv::SlowRequest>& slow);
+std::string slow_json(const std::vector<kv::SlowRequest>& slow, bool with_fields);
 
 /// {"keys":[{"name","bucket","key" or "key_base64","requests","error"}]}: estimates of about the
 /// last two minutes; the true number is at most "error" less.

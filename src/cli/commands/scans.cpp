@@ -30,7 +30,6 @@ std::string first_target(const ScanArguments& scan, bool values) {
   add("consistency", scan.consistency);
   if (values) target += "&values=1";
   if (scan.reverse) target += "&reverse=1";
-  if (scan.unordered) target += "&order=token";
   if (scan.partial) target += "&partial=1";
   if (scan.snapshot) target += "&snapshot=1";
   return target;
@@ -92,11 +91,14 @@ int for_each_key(const ScanArguments& scan, bool values,
   Result<client::Client> client = client_for(scan.reach);
   if (!client) return tell_failure(client.error(), false);
   const std::string first = first_target(scan, values);
+  std::string order = scan.unordered ? "&order=token" : "";
   std::uint64_t seen = 0;
   bool warned = false;
   BatchClient pages(*client, scan.reach.timeout_ms);
   for (sdk::Pager pager; pager.more();) {
-    const Result<client::Answer> answer = pages.send({.target = pager.target(first)});
+    const Result<client::Answer> answer = pages.send({.target = pager.target(first + order)});
+    // A strong bucket rejects that order, because it is stored by key.
+    if (answer && answer->status == 400 && !std::exchange(order, "").empty()) continue;
     if (!answer || !answer->ok()) {
       const int code = tell_failure(answer, false);
       if (answer && answer->code == "quorum_not_met" && scan.offers_partial)

@@ -22,6 +22,7 @@ Draft::Draft(const Problem& problem, std::vector<Seat> owners)
   for (const Seat owner : owners_) ++primaries_[owner];
   for (std::uint32_t arc = 0; arc < problem.arcs; ++arc) {
     steps_[arc] = walk(arc);
+    goals_cost_ += problem.walk_cost * steps_[arc];
     std::ranges::copy(met_, lists_.begin() + static_cast<std::ptrdiff_t>(arc * problem.length));
     for (const Seat seat : met_) {
       ++replicas_[seat];
@@ -128,6 +129,7 @@ void Draft::relist(std::uint32_t arc) {
   const std::uint32_t steps = walk(arc);
   const std::span list = std::span(lists_).subspan(arc * problem_->length, problem_->length);
   if (steps == steps_[arc] && std::ranges::equal(list, met_)) return;
+  goals_cost_ += problem_->walk_cost * (std::int64_t{steps} - steps_[arc]);
   old_steps_.push_back({arc, steps_[arc]});
   old_lists_.insert(old_lists_.end(), list.begin(), list.end());
   for (const Seat seat : list) {

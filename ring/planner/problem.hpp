@@ -80,6 +80,8 @@ struct Problem {
   std::int64_t move_cost = move_price;
   bool even_spacing = false;   ///< See PlanRequest.
   std::int64_t skew_cost = 0;  ///< The price of uneven spacing in this search; see Draft.
+  /// For each arc that a walk looks at. Long walks give a node long runs of adjacent replicas.
+  std::int64_t walk_cost = 0;
 
   std::int64_t coarse_parts() const noexcept {
     return static_cast<std::int64_t>(std::min(length, coarse)) * replica_parts;

@@ -88,14 +88,20 @@ class Transfer {
     }
   }
 
-  // The arc nearest to `place` whose owner has too many.
+  // The arc nearest to `place` whose owner has too many. One from the taker's own zone makes no
+  // walk longer.
   std::uint32_t donated(std::uint32_t place, Seat taker) const {
-    for (const bool apart : {true, false}) {
+    enum class Choice : std::uint8_t { same_zone, apart, any };
+    for (const Choice choice : {Choice::same_zone, Choice::apart, Choice::any}) {
+      if (choice == Choice::same_zone && problem_.walk_cost == 0) continue;
       for (std::uint32_t step = 0; step < problem_.arcs; ++step) {
         const std::uint32_t distance = (step + 1) / 2;
         const std::uint32_t arc = (step % 2 == 0 ? place - distance : place + distance) & mask_;
         if (missing_[owners_[arc]] >= 0) continue;
-        if (!apart || !near(arc, taker).first) return arc;
+        if (choice == Choice::same_zone &&
+            problem_.zone_of[owners_[arc]] != problem_.zone_of[taker])
+          continue;
+        if (choice == Choice::any || !near(arc, taker).first) return arc;
       }
     }
     check(false);  // shares add up to all arcs

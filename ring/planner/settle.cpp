@@ -43,7 +43,7 @@ constexpr int savings = 2;
 constexpr int last_savings = 20;  // where the plan would else miss a bar
 constexpr std::int64_t steps_to_save = 200'000;
 // Prices of uneven spacing. Searches with these come first, and count only if they meet the bars.
-constexpr std::array skew_costs{128, 16};
+constexpr std::array skew_costs{256, 32};
 constexpr std::uint64_t spaced_attempts = 3;
 constexpr std::array spaced_passes{1, 2};
 // Edges of a network whose flow takes well below a second.
@@ -67,7 +67,8 @@ std::vector<Problem> with_spacing(const Problem& problem) {
   for (const int cost : skew_costs) {
     Problem& variant = variants.emplace_back(problem);
     variant.skew_cost = cost;
-    variant.move_cost = 3 * move_price;  // or the search would pay for spacing with moves
+    variant.walk_cost = std::int64_t{8} * cost;
+    variant.move_cost = 4 * move_price;  // or the search would pay for spacing with moves
   }
   return variants;
 }

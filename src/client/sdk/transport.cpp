@@ -7,9 +7,6 @@
 #include "client/sdk/json_codec.hpp"
 #include "client/sdk/target.hpp"
 #include "net/os/system_random.hpp"
-#include "runtime/url.hpp"
-
-#include <strings.h>
 
 #include <algorithm>
 #include <array>
@@ -183,18 +180,6 @@ void Transport::close() {
 
 void Transport::log(LogLevel level, std::string_view message) const {
   if (options().log) options().log(level, message);
-}
-
-void Transport::report_warnings(const net::HttpClientResponse& response) const {
-  for (const auto& [name, value] : response.fields) {
-    if (::strcasecmp(name.c_str(), "Ouro-Warning") != 0) continue;
-    const Result<std::string> decoded = percent_decode(value);
-    const std::string& text = decoded ? *decoded : value;
-    if (const auto handler = process_warning_handler.load())
-      handler(text);
-    else if (const std::optional<std::string> line = shared_->warnings.admit(text))
-      log(LogLevel::warning, *line);
-  }
 }
 
 Outcome<Response> Transport::send(Request request) {
@@ -373,7 +358,7 @@ void Transport::report_failure(const client::Endpoint& node, const Failure& fail
 Transport::Attempt Transport::attempt(const Plan& plan, const Request& request) {
   NodePool::Connection connection = shared_->pool.take_connection(plan.node, plan.reconnect);
   Attempt result = exchange_verified(connection, plan, request);
-  if (result.response) report_warnings(*result.response);
+  if (result.response) report_warnings(*result.response, shared_->warnings, options().log);
   if (result.response && request.keep_alive &&
       !(result.failed && needs_reconnect(result.failed->failure, request.long_poll)))
     shared_->pool.return_connection(plan.node, std::move(connection));

@@ -209,7 +209,6 @@ class Transport {
                             const Request& request);
   Attempt exchange(NodePool::Connection& connection, const Plan& plan, const Request& request,
                    bool may_connect);
-  void report_warnings(const net::HttpClientResponse& response) const;
   /// After `node` has turned out to be in another cluster: leaves the client's own, if it is gone.
   void follow_seeds(const client::Endpoint& node, const Discovery::Call& call);
   /// Waits for the request's turn. Nothing if the deadline passes first.

@@ -1,6 +1,13 @@
 // Passes on the warnings of nodes, which arrive in the header Ouro-Warning.
 #pragma once
 
+#include "net/http/http_client.hpp"
+#include "runtime/url.hpp"
+
+#include <ouro/sdk/log.hpp>
+
+#include <strings.h>
+
 #include <atomic>
 #include <cstddef>
 #include <mutex>
@@ -34,5 +41,19 @@ class WarningFilter {
 /// If set, it gets the warnings of all transports, unfiltered and in place of their loggers. A
 /// command uses many transports.
 inline std::atomic<void (*)(std::string_view)> process_warning_handler = nullptr;
+
+/// `log` may be empty.
+inline void report_warnings(const net::HttpClientResponse& response, WarningFilter& filter,
+                            const Logger& log) {
+  for (const auto& [name, value] : response.fields) {
+    if (::strcasecmp(name.c_str(), "Ouro-Warning") != 0) continue;
+    const Result<std::string> decoded = percent_decode(value);
+    const std::string& text = decoded ? *decoded : value;
+    if (const auto handler = process_warning_handler.load())
+      handler(text);
+    else if (const std::optional<std::string> line = filter.admit(text); line && log)
+      log(LogLevel::warning, *line);
+  }
+}
 
 }  // namespace ouro::sdk

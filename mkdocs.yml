@@ -19,6 +19,7 @@ nav:
   - Using:
       - Start:
           - using/tutorial.md
+          - using/how-it-works.md
           - using/bucket-types.md
           - using/coming-from.md
       - Interfaces:
@@ -91,6 +92,7 @@ nav:
           - operating/clocks.md
   - Reference:
       - API:
+          - reference/routes.md
           - reference/http.md
           - reference/operations.md
           - reference/errors.md

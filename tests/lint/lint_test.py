@@ -18,6 +18,7 @@ import check_layers  # noqa: E402
 import check_manual  # noqa: E402
 import check_mutants  # noqa: E402
 import check_references  # noqa: E402
+import check_routes  # noqa: E402
 import check_runbook  # noqa: E402
 import check_sources  # noqa: E402
 import check_unity  # noqa: E402
@@ -46,6 +47,17 @@ class Lint(unittest.TestCase):
         self.assertEqual(status, 1, output)
         for sentence in sentences:
             self.assertIn(sentence, output)
+
+
+class Routes(Lint):
+    CONTRACT = "{tags: [{name: ring}], paths: {/ring: {parameters: [], get: {tags: [ring], summary: Show it}}}}"
+
+    def project(self, lines):
+        return {check_routes.CONTRACT: self.CONTRACT, check_routes.PAGE: f"{check_routes.HEADING}\n## ring\n\n{lines}"}
+
+    def test_the_list_must_have_every_route(self):
+        self.accepts(check_routes, self.project("- `GET /ring`: Show it\n"))
+        self.rejects(check_routes, self.project(""), "is outdated")
 
 
 class Runbook(Lint):

@@ -32,6 +32,17 @@ std::uint32_t Reader::big32() {
 }
 
 std::uint64_t Reader::long_varint() {
+  // Up to eight bytes without a branch on the length, which the CPU cannot predict.
+  if (ok_ && rest_.size() >= sizeof(std::uint64_t)) {
+    auto word = load_fixed<std::uint64_t>(rest_.data());
+    if (const std::uint64_t ends = ~word & 0x8080808080808080; ends != 0) {
+      rest_.remove_prefix(static_cast<std::size_t>(std::countr_zero(ends)) / 8 + 1);
+      word &= ends ^ (ends - 1);
+      word = (word & 0x007f007f007f007f) | (word & 0x7f007f007f007f00) >> 1;
+      word = (word & 0x00003fff00003fff) | (word & 0x3fff00003fff0000) >> 2;
+      return (word & 0x000000000fffffff) | (word & 0x0fffffff00000000) >> 4;
+    }
+  }
   const std::size_t size_max = ok_ ? std::min(rest_.size(), varint_size_max) : 0;
   std::uint64_t value = 0;
   for (std::size_t i = 0; i < size_max; ++i) {

@@ -31,7 +31,7 @@ class RecordWriter final : public WritableFile {
     store_fixed(buffer_.data(), static_cast<std::uint32_t>(size));
     store_fixed(buffer_.data() + sizeof(std::uint32_t), static_cast<std::uint32_t>(records_));
     char* at = buffer_.data() + record_prefix_size;
-    for (const std::string_view part : parts) at = std::ranges::copy(part, at).out;
+    for (const std::string_view part : parts) at += part.copy(at, part.size());
     cipher_.seal(stored_size(), record_prefix_size, buffer_);
     ++records_;
     size_ += size;

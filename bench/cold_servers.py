@@ -5,6 +5,7 @@ import http.client
 import json
 import pathlib
 import random
+import shutil
 import sys
 import threading
 import time
@@ -35,6 +36,8 @@ class ColdServer(Server):
         """Stores the orders with the default settings, and stops. Keeps those of an earlier run."""
         if (loaded := self.directory / "loaded").exists():
             return
+        shutil.rmtree(self.directory)  # of an interrupted load
+        self.directory.mkdir()
         self.start()
         self.build_index()
         rng = random.Random(1)

@@ -103,9 +103,11 @@ Run simulate(std::uint64_t seed) {
   if (has_queries) queries.start(22s);
   SaturatingTenant flood(cluster, seed, log);
   flood.start(nemesis, 22s);
-  sequential.start(22s);
-  typed.start(22s);
-  workload.run(3, 22s);
+  flood.run_beside([&] {
+    sequential.start(22s);
+    typed.start(22s);
+    workload.run(3, 22s);
+  });
   nemesis.heal();
   typed.finish();
   queries.finish();

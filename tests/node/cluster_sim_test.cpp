@@ -112,10 +112,10 @@ Run simulate(std::uint64_t seed, bool has_dead_member = false) {
   BackupWorkload backups(cluster, shape.next(), seed % 4 == 0 ? 15s : 0s);
   SaturatingTenant flood(cluster, seed, log);
   flood.start(nemesis, 15s);
-  hot.start(15s);
+  flood.run_beside([&] { hot.start(15s); });
   if (has_queries) queries.start(15s);
   if (has_quota) quotas.start(15s);
-  work(15s);
+  flood.run_beside([&] { work(15s); });
   nemesis.heal();
   if (dead) dead->check_progress();
   typed.finish();

@@ -55,6 +55,11 @@ void SaturatingTenant::start(const sim::Nemesis& nemesis, Duration time) {
   if (active_) work_ = transport_.start(work(nemesis, cluster_.clock().now() + time));
 }
 
+void SaturatingTenant::run_beside(const std::function<void()>& spawn) const {
+  const WorkScope scope(active_ ? WorkClass::first_tenant : current_work_class);
+  spawn();
+}
+
 void SaturatingTenant::finish() {
   if (work_) transport_.await(work_);
 }

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -31,6 +32,9 @@ class SaturatingTenant {
   void create_strong_bucket();
   /// Works in the background, for about `time` at most.
   void start(const sim::Nemesis& nemesis, Duration time);
+  /// The clients that `spawn` starts become a second tenant. Those that call a coordinator directly
+  /// would otherwise have no class, and wait in no queue.
+  void run_beside(const std::function<void()>& spawn) const;
   /// Waits until that has ended.
   void finish();
   /// Reads every key. The faults must have healed.

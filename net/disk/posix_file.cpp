@@ -152,20 +152,20 @@ Status PosixWritableFile::write(std::span<const std::string_view> parts) {
 
 // Files divide the allowance instead of taking turns, so a starved thread holds up no other.
 void PosixWritableFile::start_writeback() {
-  for (;;) {
-    const auto files = static_cast<unsigned>(std::max(files_in_writeback.load(), 2));
-    const std::uint64_t piece =
-        std::max(writeback_bytes / std::bit_ceil(files), writeback_piece_min);
-    if (size_ - written_back_ < piece) return;
-    // The kernel reports a write error only once, to this wait. Some sandboxes cannot wait.
-    if (in_writeback_ && ::sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE) != 0 &&
-        errno != ENOSYS)
-      writeback_error_ = errno;
-    const bool started = ::sync_file_range(file_.get(), static_cast<off_t>(written_back_),
-                                           static_cast<off_t>(piece), SYNC_FILE_RANGE_WRITE) == 0;
-    set_in_writeback(started && !is_log_);
-    written_back_ += piece;
-  }
+  const auto files = static_cast<unsigned>(std::max(files_in_writeback.load(), 2));
+  const std::uint64_t piece = std::max(writeback_bytes / std::bit_ceil(files), writeback_piece_min);
+  const std::uint64_t end = size_ - size_ % piece;
+  if (end <= written_back_) return;
+  // The call has worked for this file, so an error is that of a write, which the kernel reports
+  // only once. ENOSYS is from a sandbox that cannot wait.
+  if (in_writeback_ && ::sync_file_range(file_.get(), 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE) != 0 &&
+      errno != ENOSYS)
+    writeback_error_ = errno;
+  const std::uint64_t begin = std::exchange(written_back_, end);
+  const bool started =
+      ::sync_file_range(file_.get(), static_cast<off_t>(begin), static_cast<off_t>(end - begin),
+                        SYNC_FILE_RANGE_WRITE) == 0;
+  set_in_writeback(started && !is_log_);
 }
 
 void PosixWritableFile::set_in_writeback(bool active) {

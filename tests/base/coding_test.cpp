@@ -33,6 +33,19 @@ TEST_CASE("varints hold every 64-bit number") {
   }
 }
 
+TEST_CASE("a varint of any length leaves the bytes after it") {
+  const std::string after(9, '\xff');
+  for (const std::uint64_t bits : {UINT64_MAX, std::uint64_t{0x9e3779b97f4a7c15}}) {
+    for (unsigned shift = 0; shift < 64; ++shift) {
+      std::string bytes;
+      put_varint(bytes, bits >> shift);
+      Reader reader(bytes.append(after));
+      CHECK(reader.varint() == bits >> shift);
+      CHECK(reader.rest() == after);
+    }
+  }
+}
+
 TEST_CASE("a varint of more than 64 bits is refused") {
   Reader reader("\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02");
   reader.varint();

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
 #include <string>
 
 namespace ouro::api {
@@ -34,6 +35,17 @@ constexpr std::array restricted_header_table{
     RestrictedHeader{
         .name = "X-Method-Override", .kind = HeaderKind::method_override, .on_reads = true},
 };
+
+/// False for nearly all usual headers, by their first letter and their length.
+bool may_be_restricted(std::string_view name) {
+  static constexpr auto lengths = [] {
+    std::array<std::uint32_t, 32> bits{};
+    for (const RestrictedHeader& header : restricted_header_table)
+      bits[header.name.front() & 31] |= header.name.ends_with('*') ? ~0U : 1U << header.name.size();
+    return bits;
+  }();
+  return !name.empty() && (lengths[name.front() & 31] >> name.size() % 32 & 1) != 0;
+}
 
 bool header_matches(std::string_view pattern, std::string_view name) {
   if (!pattern.ends_with('*')) return same_ignoring_case(pattern, name);
@@ -105,6 +117,9 @@ bool reads_own_header(const Route& route, std::string_view name) {
 std::span<const RestrictedHeader> restricted_headers() { return restricted_header_table; }
 
 std::optional<Problem> problem_with_headers(const HttpHead& head, const Route& route) {
+  bool suspect = false;
+  for (const auto& [name, value] : head.fields) suspect = suspect || may_be_restricted(name);
+  if (!suspect) return std::nullopt;
   const bool reads = route.method == HttpMethod::get;
   for (const RestrictedHeader& header : restricted_header_table) {
     if (reads && !header.on_reads) continue;

@@ -97,7 +97,12 @@ HttpDate last_modified(const kv::FoundValue& value, const kv::Found& found) {
 
 /// Dates the response by the same clock as its values, rather than by the machine's.
 void set_date(HttpResponse& response, const kv::Found& found) {
-  if (found.as_of != 0) response.fields.add("Date", HttpDate(found.as_of));
+  if (found.as_of == 0) return;
+  thread_local WallTime formatted = 0;
+  thread_local HttpDate date(0);
+  const WallTime second = found.as_of - found.as_of % 1'000'000;
+  if (std::exchange(formatted, second) != second) date = HttpDate(second);
+  response.fields.add("Date", date);
 }
 
 HttpResponse one_value(kv::Found& found, const KvFields& fields, const Asked& asked) {

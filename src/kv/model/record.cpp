@@ -196,9 +196,8 @@ bool read_receipts(Reader& reader, char version, Object& object) {
   return strict.ok();
 }
 
-/// Reads all but the value, and its size into `value_size`. Scans run it for every field.
-[[gnu::flatten]] void read_sibling(Reader& reader, StrictReader& strict, char version,
-                                   Sibling& sibling, std::size_t& value_size) {
+/// Reads the numbers with which an entry begins.
+void read_up_to_expiry(Reader& reader, StrictReader& strict, char version, Sibling& sibling) {
   sibling.dot = read_dot(strict);
   sibling.stamp.packed = reader.fixed<std::uint64_t>();
   if (version >= dated_record_version)
@@ -213,6 +212,12 @@ bool read_receipts(Reader& reader, char version, Object& object) {
   const std::uint64_t expires = strict.number(std::numeric_limits<std::uint64_t>::max());
   sibling.expires = expires & ~removed_flag;
   sibling.removed = (expires & removed_flag) != 0;
+}
+
+/// Reads all but the value, and its size into `value_size`. Scans run it for every field.
+[[gnu::flatten]] void read_sibling(Reader& reader, StrictReader& strict, char version,
+                                   Sibling& sibling, std::size_t& value_size) {
+  read_up_to_expiry(reader, strict, version, sibling);
   const auto read_text = [&strict](std::string& into, std::size_t size_max) {
     if (const std::string_view text = strict.text(size_max); !text.empty())
       into = std::string(text);
@@ -305,8 +310,12 @@ Expiries expiries_of(std::string_view record) {
   for (std::uint64_t left = strict_parts.number(sibling_count_max); left > 0; --left) {
     std::size_t size = 0;
     Sibling sibling;
+    Reader ahead = parts;  // most entries never expire, and their texts need not be copied
+    StrictReader strict_ahead(ahead);
+    read_up_to_expiry(ahead, strict_ahead, version, sibling);
+    if (sibling.expires == 0) return {};
     read_sibling(parts, strict_parts, version, sibling, size);
-    if (sibling.expires == 0 || !strict_parts.ok()) return {};
+    if (!strict_parts.ok()) return {};
     last.of_record = std::max(last.of_record, sibling.expires);
     if (!sibling.removed) last.of_values = std::max(last.of_values, sibling.expires);
   }

@@ -33,7 +33,8 @@ struct Worst {
   double primaries_bar = 0;
   double seconds = 0;  // of the processor
 
-  Plan plan(const PlanRequest& request) {
+  Plan plan(PlanRequest request) {
+    request.even_spacing = true;
     const std::clock_t start = std::clock();
     Plan plan = *make_plan(request);
     seconds = std::max(seconds, static_cast<double>(std::clock() - start) / CLOCKS_PER_SEC);
@@ -131,6 +132,22 @@ nlohmann::json to_json(const Worst& worst) {
           {"slowest_s", worst.seconds}};
 }
 
+nlohmann::json usable_loops(bool prints) {
+  if (prints) std::printf("\nUsable loops of 8, grown from 3 to 12 nodes\n");
+  nlohmann::json rows;
+  for (const unsigned zones : {1U, 3U}) {
+    for (const unsigned step : {1U, 3U, 9U}) {
+      const double spaced = usable_loops_after_growth(zones, step, true);
+      const double plain = usable_loops_after_growth(zones, step, false);
+      rows.push_back({{"zones", zones}, {"step", step}, {"spaced", spaced}, {"plain", plain}});
+      if (prints)
+        std::printf("zones: %u, nodes at a time: %u  %.1f (%.1f without even spacing)\n", zones,
+                    step, spaced, plain);
+    }
+  }
+  return rows;
+}
+
 }  // namespace
 
 int run(bool json) {
@@ -160,6 +177,7 @@ int run(bool json) {
   tell("zones and weights", random_changes({.zones_max = 8, .weight_max = 16}));
   tell("100 nodes, 4096 arcs, N=3", largest(3));
   tell("100 nodes, 4096 arcs, N=5", largest(5));
+  result["usable_loops"] = usable_loops(!json);
   if (json) std::printf("%s\n", result.dump(2).c_str());
   return 0;
 }

@@ -161,8 +161,9 @@ class Settling {
   bool look(std::size_t coarse, std::span<const int> lengths) {
     if (!possible(coarse)) return false;
     set_coarse(problem_, coarse);
+    const auto brief = std::span<const int>(spaced_passes).first(lengths.size() > 1 ? 2 : 1);
     for (const Problem& spaced : with_spacing(problem_)) {
-      Owners found = search(spaced, first_draft(spaced), {spaced_passes, moves_enough(), seed_});
+      Owners found = search(spaced, first_draft(spaced), {brief, moves_enough(), seed_});
       if (meets_bars(Draft(problem_, found))) return consider(std::move(found));
     }
     return consider(search(problem_, first_draft(problem_), {lengths, moves_enough(), seed_++}));

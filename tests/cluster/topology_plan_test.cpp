@@ -31,6 +31,19 @@ State zones(std::uint32_t nodes) {
   return *found(founding);
 }
 
+TEST_CASE("a cluster that may have older members plans as they do") {
+  State state = zones(3);
+  done(state, join(9, "n9"));
+  ring::PlanRequest request{.owners = state.table.owners,
+                            .members = ring_members(seats_after(state), {}),
+                            .today = ring_members(state.table.seats, {})};
+  for (const std::uint32_t level : {6U, 7U}) {
+    state.feature_level = level;
+    request.even_spacing = level == 7;
+    CHECK(planned(state).target == ring::make_plan(request)->owners);
+  }
+}
+
 TEST_CASE("a plan can be committed, and does what it says") {
   State state = founded(4, 64);
   done(state, join(9, "n9"));

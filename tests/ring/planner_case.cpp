@@ -120,6 +120,29 @@ Quality measure(const PlanRequest& request, const std::vector<NodeId>& owners) {
   return quality;
 }
 
+double usable_loops_after_growth(unsigned zones, unsigned step, bool even_spacing) {
+  constexpr unsigned loops = 8;
+  PlanRequest request{.arc_count = 256, .even_spacing = even_spacing};
+  for (unsigned i = 0; i < 12; ++i) {
+    request.members.push_back({NodeId(i + 1), std::to_string(i % zones), 1});
+    if (i >= 2 && (i - 2) % step == 0) {
+      request.owners = make_plan(request)->owners;
+      request.today = request.members;
+    }
+  }
+  const Ring ring(0, request.owners, request.members);
+  const std::map<NodeId, std::int64_t> totals = replicas_of(ring, request.n);
+  std::map<std::pair<NodeId, unsigned>, int> on_loop;
+  double least = loops;
+  for (Arc arc = 0; arc < ring.arc_count(); ++arc) {
+    for (const NodeId node : ring.preference_list(arc, request.n)) {
+      const int count = ++on_loop[{node, arc * loops / ring.arc_count()}];
+      least = std::min(least, static_cast<double>(totals.at(node)) / count);
+    }
+  }
+  return least;
+}
+
 Problem problem_of(const PlanRequest& request) {
   std::vector<Member> members = request.members;
   std::ranges::sort(members, {}, &Member::id);

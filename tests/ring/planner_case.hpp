@@ -58,6 +58,10 @@ struct Quality {
 
 Quality measure(const PlanRequest& request, const std::vector<NodeId>& owners);
 
+/// Grows a ring of 256 arcs from 3 to 12 equal nodes, `step` at a time, and returns the least
+/// number of a node's 8 event loops that it can use: its replicas divided by its busiest loop's.
+double usable_loops_after_growth(unsigned zones, unsigned step, bool even_spacing);
+
 /// The change as the planner sees it, for the bounds of ring/planner/move_bound.hpp.
 Problem problem_of(const PlanRequest& request);
 

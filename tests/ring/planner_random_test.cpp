@@ -92,6 +92,12 @@ void check_changes(const CaseLimits& limits, std::uint64_t usual_count) {
       changes.accept(*plan);
       check_plan(request, *plan, percent_of_moves);
       check_again_changes_nothing(request, *plan);
+      if (step != 2) continue;
+      PlanRequest spaced = request;
+      spaced.even_spacing = true;
+      const Plan other = *make_plan(spaced);
+      check_plan(spaced, other, percent_of_moves);
+      check_again_changes_nothing(spaced, other);
     }
   }
 }

@@ -83,6 +83,24 @@ TEST_CASE("a plan never changes from one build to another") {
   CHECK(digest == 0x123b01af34535138u);
 }
 
+TEST_CASE("a grown ring lets every node use most of its event loops") {
+  CHECK(usable_loops_after_growth(3, 3, true) >= 6);
+  CHECK(usable_loops_after_growth(1, 9, true) >= 6);
+}
+
+TEST_CASE("even spacing alone moves no arc, and its plans never change either") {
+  const PlanRequest founded = first(64, equal_members(3, 3));
+  const PlanRequest grown = next(founded, *make_plan(founded), equal_members(6, 3));
+  PlanRequest upgraded = next(grown, *make_plan(grown), grown.members);
+  upgraded.even_spacing = true;
+  CHECK(make_plan(upgraded)->arcs.empty());
+  upgraded.members = equal_members(7, 3);
+  const Plan joined = *make_plan(upgraded);
+  std::uint64_t digest = 0;
+  for (const NodeId owner : joined.owners) digest = digest * 31 + to_integer(owner);
+  CHECK(digest == 0x6d0b4adf5614d0a6u);
+}
+
 TEST_CASE("a node that joins gets its share, and the others give it evenly") {
   const PlanRequest before = first(256, equal_members(4));
   const Plan plan = *make_plan(before);

@@ -1,4 +1,5 @@
 // Indexes and filters that are loaded on demand, evicted, and damaged while they are not in memory.
+#include "engine/borrowed_memory.hpp"
 #include "engine/maintenance.hpp"
 #include "engine/offline/repair.hpp"
 #include "engine/table/readable_entries.hpp"
@@ -173,6 +174,17 @@ TEST_CASE("a start loads a bounded part of the indexes and filters", "[partition
   REQUIRE(db.reopen());
   CHECK(index_memory(*db).cached_bytes + index_memory(*db).pinned_bytes < 1'300'000);
   CHECK(db.get(0, key_of(19'999)) == key_of(19'999));
+}
+
+TEST_CASE("borrowed memory enlarges the cache until it is returned", "[partitions]") {
+  sim::FileSystem files;
+  TestDb db(files, large_files());
+  REQUIRE(db.open());
+  const std::size_t own = index_memory(*db).capacity_bytes;
+  borrow_memory(*db, 64 << 20);
+  CHECK(index_memory(*db).capacity_bytes > own + (32 << 20));
+  borrow_memory(*db, 0);
+  CHECK(index_memory(*db).capacity_bytes == own);
 }
 
 TEST_CASE("partitioned files need a fraction of the cache that others need", "[partitions]") {

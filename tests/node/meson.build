@@ -60,7 +60,7 @@ suites += {'node': [
     'repair_test.cpp',
     'scale_test.cpp',
     'scrub_test.cpp',
-    'standing_faults_test.cpp',
+    'standing_faults_test.cpp', 'strong_memory_test.cpp',
     'trace_test.cpp',
     'typed_scan_test.cpp',
     'write_terms_test.cpp',

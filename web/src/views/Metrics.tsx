@@ -39,12 +39,13 @@ const legendOf = (column: string) => legends[column] ?? column.replace(/_us$/, '
 const alarms: Record<string, string> = { failures: 'l-bad', indeterminate: 'l-1', refusals: 'l-warning' };
 const lineOf = (column: string, i: number, values: Line['values']): Line => ({ label: legendOf(column), paint: (values.some(Boolean) && alarms[column]) || `l-${i + 1}`, values });
 
-/** For a line that follows the worst node: the one whose values over the last few moments are highest. */
+/** For a line that follows the worst node: the node of its peak. */
 function highest(moments: Moment[], column: string): string {
-  const sums = new Map<string, number>();
-  for (const [name, numbers] of moments.slice(-5).flatMap(({ nodes }) => Object.entries(nodes))) sums.set(name, (sums.get(name) ?? 0) + (numbers[column] ?? 0));
-  const [name, sum] = [...sums].sort((a, b) => b[1] - a[1])[0] ?? [];
-  return sum ? `, highest on ${name}` : '';
+  const values = series(moments, column, '', 'max').map((value) => value ?? 0);
+  const peak = Math.max(0, ...values);
+  if (!peak) return '';
+  const { nodes } = moments[values.indexOf(peak)];
+  return `, highest on ${Object.keys(nodes).find((name) => nodes[name][column] === peak)}`;
 }
 
 const spans = [
@@ -82,7 +83,7 @@ export function Boards({ moments, node, nodes }: { moments: Moment[]; node: stri
   return (
     <div class="traffic">
       {boards.filter(({ columns }) => columns.some(has)).map(({ title, format, columns, combine }) => (
-        <Chart key={title} title={title + (combine && !node && columns.length === 1 ? highest(moments, columns[0]) : '')} times={times} format={format} marks={marks} lines={columns.map((column, i) => lineOf(column, i, series(moments, column, node, combine)))} />
+        <Chart key={title} title={title + (combine && !node && columns.length === 1 ? highest(moments, columns[0]) : '')} times={times} format={format} marks={marks} lines={columns.map((column, i) => lineOf(column, i, series(moments, column, node, combine).map((value) => (format === micros ? value || null : value))))} />
       ))}
       {has('disk_free') && <Chart title="Free disk space" times={times} format={bytes} marks={marks} lines={[diskLine(moments, node)]} />}
       {has('region_lag_us') && lags.length > 0 && <Chart title="Lag behind other regions" times={times} format={lagText} marks={marks} lines={lags} />}

@@ -96,16 +96,16 @@ bool requests_mark(const cluster::Metadata& metadata, const WriteOrder& order,
 
 /// Whether the write may still take effect, although `view` would not admit it.
 bool has_passed_fence(const writing::PendingWrite& write, const cluster::View& view) {
-  const auto rejects = [&name = write.order.name](const cluster::View& at) {
-    return at.strong(name.bucket) != nullptr || !cluster::takes_values(at.bucket(name.bucket)) ||
-           check_restore(at, name).has_value();
+  if (write.phase == writing::Phase::done || !write.placed.view) return false;
+  // Renewed writes go on under a lock. Those of the restore itself began in a later epoch.
+  if (check_restore(view, write.order.name))
+    return write.from_peer ? write.order.epoch < view.changed_at(write.placed.arc.arc)
+                           : !write.order.terms.restoring;
+  const auto is_closed = [&bucket = write.order.name.bucket](const cluster::View& at) {
+    return at.strong(bucket) != nullptr || !cluster::takes_values(at.bucket(bucket));
   };
-  if (write.phase == writing::Phase::done || !write.placed.view || !rejects(view)) return false;
-  if (write.phase == writing::Phase::waiting && write.tally) return false;  // see renew()
-  // Only a write's origin checks the locks of restores.
-  return !rejects(*write.placed.view) ||
-         (write.phase == writing::Phase::committing && !write.order.terms.restoring &&
-          check_restore(view, write.order.name));
+  const bool awaits_opening = write.phase == writing::Phase::waiting && write.tally;  // in renew()
+  return !is_closed(*write.placed.view) && is_closed(view) && !awaits_opening;
 }
 
 /// Those of the node's own region that have not responded.

@@ -130,3 +130,15 @@ test('a failing token function does not hide a lost response, and the log has no
   expect(log.mock.calls.join()).toContain('bad_response');
   expect(log.mock.calls.join()).not.toContain('secret');
 });
+
+test('each warning of a node is logged once as text, and a logger that throws fails no request', async () => {
+  const warn = vi.fn(() => {
+    throw new Error('strict');
+  });
+  const headers = ['a%1B%25', 'a%1B%25', '%FF', ['b', 'c'], ...Array.from({ length: 110 }, (_, index) => `${index}`)];
+  const responses = headers.map((header) => respond(201, {}, { ETag: '"1"', 'Ouro-Warning': header }));
+  const proxy = await scripted(responses, { logger: { warn } });
+  for (const index of headers.keys()) await proxy.client.bucket('lww').put(`warned/${index}`, 'v');
+  expect(warn.mock.calls.slice(0, 3)).toEqual([['a?%'], ['%FF'], ['b, c']]);
+  expect(warn.mock.calls.slice(100)).toEqual([['further warnings are not shown']]);
+});

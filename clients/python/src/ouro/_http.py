@@ -4,6 +4,7 @@ import zlib
 from dataclasses import dataclass
 
 from ._runtime import Limit, Stream, StreamError
+from ._warnings import report_warning
 from ._wire import to_text
 
 HEAD_BYTES_MAX = 256 << 10  # a node of release 0.2.0 sends all metadata as headers
@@ -120,6 +121,9 @@ async def _read_response(reader: _Reader, reusable: bool) -> HttpResponse:
     parts = [to_text(line).partition(":") for line in lines]
     fields = [(name.lower(), value.strip(" \t")) for name, _, value in parts]
     headers, lengths = dict(fields), {value for name, value in fields if name == "content-length"}
+    for name, value in fields:
+        if name == "ouro-warning":
+            report_warning(value)
     if status in (204, 304):
         body = b""
     elif "transfer-encoding" in headers:

@@ -17,11 +17,14 @@ const COMMON_HEADERS = { 'accept-encoding': 'gzip', 'user-agent': 'ouro-client' 
 class IncomingHeaders implements ResponseHeaders {
   readonly #values = new Map<string, string>();
 
-  /** Names and values alternate. Of a repeated header, the first counts. */
+  /** Names and values alternate. Of a repeated header, the first counts, but warnings are joined as by fetch(). */
   constructor(fields: readonly Buffer[]) {
     for (let i = 0; i < fields.length; i += 2) {
       const name = fields[i]!.toString('latin1').toLowerCase();
-      if (!this.#values.has(name)) this.#values.set(name, fields[i + 1]!.toString('latin1'));
+      const value = fields[i + 1]!.toString('latin1');
+      const earlier = this.#values.get(name);
+      if (earlier === undefined) this.#values.set(name, value);
+      else if (name === 'ouro-warning') this.#values.set(name, `${earlier}, ${value}`);
     }
   }
 

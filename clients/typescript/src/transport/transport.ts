@@ -21,6 +21,7 @@ import {
 import { routeOf } from './router.js';
 import { SessionPool } from './session-pool.js';
 import type { TokenSource } from './token.js';
+import { Warnings } from './warnings.js';
 import { WriteAttempts } from './write-attempts.js';
 
 export const TIMEOUT_MS_MAX = 86_400_000;
@@ -71,6 +72,7 @@ export class Transport {
   cluster = new ClusterIdentity();
   readonly #settings: Settings;
   readonly #endpoints = new Map<string, Endpoint>();
+  readonly #warnings = new Warnings();
   readonly #limiter: Limiter;
   readonly #urgentLimiter: Limiter;
   #discovery: Discovery | undefined;
@@ -207,7 +209,10 @@ export class Transport {
     const message = call.rerouted ? this.#withRoutedLimit(call.message) : call.message;
     const startedAt = performance.now();
     const outcome = await endpoint.attempt(withHeaders(message, headers), call.reconnect);
-    if (!isFailure(outcome)) this.sessions.observe(outcome.headers.get('Ouro-Time'), performance.now() - startedAt);
+    if (!isFailure(outcome)) {
+      this.sessions.observe(outcome.headers.get('Ouro-Time'), performance.now() - startedAt);
+      this.#warnings.report(outcome.headers.get('Ouro-Warning'), this.logger);
+    }
 
     if (isFailure(outcome) && outcome.retry !== 'never') {
       this.logger?.warn(`${request.method} ${request.path} failed on ${node}: ${outcome.code}`);

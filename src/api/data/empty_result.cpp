@@ -71,6 +71,7 @@ std::optional<std::string> explain_mismatch(const kv::Filter& filter,
 Task<std::optional<std::string>> unknown_bucket_warning(const Call& call, Instant deadline) {
   const std::string& bucket = call.name.bucket;
   if (cluster::is_configured(*call.services.administration.state(), bucket) ||
+      !call.services.metadata.view()->indexes(bucket).empty() ||
       !call.caller.may_bucket(Verb::list, bucket))
     co_return std::nullopt;
   kv::List list;

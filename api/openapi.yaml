@@ -2574,7 +2574,7 @@ components:
               key_base64: { type: string }
               <<: *range
               keys_only: { type: boolean, description: A get of a range returns no values. }
-              value: { type: string, description: "For patch, the text of a JSON merge patch." }
+              value: { type: [string, object, array], description: "An object or array is stored as JSON. For patch, a JSON merge patch or its text." }
               value_base64: { type: string }
               content_type: { type: string }
               meta: { type: object, additionalProperties: { type: string } }
@@ -2663,11 +2663,11 @@ components:
             required: [op, bucket]
             additionalProperties: { type: [string, number, boolean], description: "Any query parameter of the single request, such as r." }
             properties:
-              op: { enum: [put, get, delete, patch, add], description: "The value of a patch is the body of PATCH as a string. The result of an add has the sum as its value." }
+              op: { enum: [put, get, delete, patch, add], description: "The value of a patch is the body of PATCH. The result of an add has the sum as its value." }
               bucket: { type: string }
               key: { type: string }
               key_base64: { type: string }
-              value: { type: string }
+              value: { type: [string, object, array], description: "An object or array is stored as written, by default as application/json. It may hold about 25,000 JSON values; send a larger one as a string." }
               value_base64: { type: string }
               content_type: { type: string }
               content_type_base64: { type: string }

@@ -383,6 +383,9 @@ TEST_CASE("diagnostics name only the keys that the caller may see") {
   CHECK(has(slow.text, "member"));
   hide_key_names("slow", slow, caller);
   CHECK_FALSE(has(slow.text, "member"));
+  slow.text = R"({"requests":[{"bucket":"b","key":"t1/own","fields":["planted"]}]})";
+  hide_key_names("slow", slow, reader);
+  CHECK_FALSE(has(slow.text, "planted"));
   NodeDocument repair{"n1", 0, R"({"scrub":{"findings":["b/planted is not the same"]}})", ""};
   hide_key_names("anti-entropy", repair, caller);
   CHECK_FALSE(has(repair.text, "planted"));

@@ -1,6 +1,8 @@
 #include "api/http/request_recorder.hpp"
 
 #include "api/strong/strong_call.hpp"
+#include "api/usage/request_profile.hpp"
+#include "tests/api/bench.hpp"
 #include "tests/support/catch.hpp"
 
 namespace ouro::api::request_recorder_test {
@@ -35,6 +37,23 @@ TEST_CASE("a failure of either store counts as what the client can do about it")
 TEST_CASE("a strong write that may have taken effect counts as indeterminate") {
   CHECK(status(strong::FailureCode::timeout, true).indeterminate);
   CHECK_FALSE(status(strong::FailureCode::timeout).indeterminate);
+}
+
+TEST_CASE("a request spans its operations, and is named after the slowest") {
+  using namespace std::chrono_literals;
+  RequestProfile profile;
+  CHECK(profile.add(kv::Operation::get, Ended::ok, {.queue = 5ms, .coordinate = 1ms}));
+  CHECK(profile.add(kv::Operation::put, Ended::timeout, {.queue = 4ms, .coordinate = 9ms}));
+  CHECK_FALSE(profile.add(kv::Operation::get, Ended::ok, {.queue = 13ms, .coordinate = 2ms}));
+  CHECK(profile.stages.queue == 4ms);
+  CHECK(profile.elapsed() == 15ms);
+  CHECK(profile.ended == Ended::timeout);
+}
+
+TEST_CASE("a client that polls an empty bucket causes few further reads") {
+  Bench bench;
+  for (int i = 0; i < 100; ++i) bench.ask(HttpMethod::get, "/v1/kv/jobs");
+  CHECK(bench.lister.asked.size() == 110);
 }
 
 }  // namespace

@@ -313,6 +313,31 @@ TEST_CASE("no fraction is stored that a later row puts in doubt") {
   check_contains(fractions.error, "line 6: column");
 }
 
+TEST_CASE("a number with both marks settles the ambiguous ones of its column") {
+  ImportOptions options = into("b");
+  options.key_field = "id";
+  options.column_types = {{"n", ColumnType::number}};
+  for (const char* const rows : {"a;-1,500\nb;1,260.19", "b;1,260.19\na;-1,500",
+                                 "a;-1.500\nb;1.260,19", "b;1.260,19\na;-1.500"}) {
+    const Parsed parsed = parse("id;n\n"s + rows, options);
+    CHECK((parsed.error + parsed.warnings).empty());
+    check_contains(parsed.pairs, R"("n":-1500})");
+    check_contains(parsed.pairs, R"("n":1260.19})");
+  }
+  CHECK(parse("id;n\na;-1,500\nb;1,260.19\nc;2,5", options).records.empty());
+  options.column_types.push_back({"m", ColumnType::number});
+  check_contains(parse("id;n;m\na;-1,500;1,260.19", options).error, "--decimal-separator");
+}
+
+TEST_CASE("comments between rows are skipped only on request") {
+  ImportOptions options = into("b");
+  const std::string table = "key,value\na,\"1\n#2\"\n# a \"note\n\"#b\",3\n#";
+  check_contains(parse(table, options).warnings, "--skip-comments");
+  options.skip_comments = true;
+  const Parsed parsed = parse(table, options);
+  CHECK(parsed.pairs + parsed.error + parsed.warnings == "a=1\n#2;#b=3;");
+}
+
 TEST_CASE("a spool repeats an input that exceeds its memory") {
   TextInput input(source_of("0123456789", 3));
   const Lookahead spooled = spool_input(input, 4);

@@ -109,7 +109,7 @@ class DocumentsTest(BackupTest):
         self.assertEqual(self.code(400, "POST", "kv/strong/k?add=1&field="), "bad_parameter")
         self.assertEqual(self.code(400, "POST", "kv/strong/k?add=1&field=a..b"), "invalid_argument")
         self.assertEqual(self.code(409, "POST", "kv/views/k?add=1&field=a"), "wrong_type")
-        for body in ({"then": [{"op": "patch", "key": "k", "value": {"a": 1}}]},
+        for body in ({"then": [{"op": "patch", "key": "k", "value": True}]},
                      {"else": [{"op": "patch", "key": "k", "value": "{"}]},
                      {"then": [{"op": "put", "key": "k", "value": "v", "field": "a"}]},
                      {"then": [{"op": "put", "key": "k", "value": "v", "renew": True}]},

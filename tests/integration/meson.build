@@ -84,6 +84,7 @@ other_tests = [
   'ports',
   'process',
   'properties',
+  'diagnostics',
   'proxy',
   'python_application',
   'python_asyncio',

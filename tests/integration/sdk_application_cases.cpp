@@ -150,4 +150,17 @@ TEST_CASE("the log has each attempt and each failure, without keys and values") 
   CHECK(attempts[1].starts_with("PUT " + options.nodes + "/v1/kv/eventual/: 20"));
 }
 
+TEST_CASE("the log has each warning of a node once") {
+  std::vector<std::string> warnings;
+  ClientOptions options = proxy_options();
+  options.log = [&](LogLevel level, std::string_view message) {
+    if (level == LogLevel::warning && message.find("$set") != message.npos)
+      warnings.emplace_back(message);
+  };
+  script("pass*");
+  const Bucket bucket = Client::open(options).value().bucket("strong");
+  for (int i = 0; i < 2; ++i) bucket.patch("warned", R"({"$set":1})").value();
+  CHECK(warnings.size() == 1);
+}
+
 }  // namespace ouro::sdk::sdk_application_cases

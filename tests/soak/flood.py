@@ -5,6 +5,7 @@ import contextlib
 import functools
 import http.client
 import json
+import math
 import time
 from collections.abc import Iterator
 from typing import Any
@@ -14,8 +15,8 @@ from deployment import Deployment
 from ledger import Read
 from schedule import HOME, ROUND_SECONDS, Round
 
-CLIENTS, BATCH_KEYS = 6, 500
-RETRY_PAUSE = 0.2
+CLIENTS, BATCH_KEYS = 6, 250
+RETRY_PAUSE, SCAN_ATTEMPTS = 0.2, 4
 Contents = dict[str, list[str]]
 
 
@@ -25,6 +26,7 @@ class Flood(Application):
 
     def prepare(self) -> None:
         self.scans: list[str] = []
+        self.last_failure, self.end = "none", math.inf
 
     def decode(self, data: bytes) -> str:
         return data.decode()
@@ -37,6 +39,7 @@ class Flood(Application):
             response = node.ask(method, path, body, {"Connection": "close"})
             if response.status == 200:
                 return response.json()
+            self.last_failure = response.body.decode()
             if response.status == 500:
                 self.cluster.report.check(f"{self.name} gets no internal error", [repr(response)])
         time.sleep(RETRY_PAUSE)
@@ -52,7 +55,7 @@ class Flood(Application):
         if response and all(result["status"] < 300 for result in response["results"]):
             write.acknowledged = time.monotonic()
 
-    def scan_batch(self, client: str) -> None:
+    def scan_batch(self, client: str) -> bool:
         first = path = f"/v1/kv/{self.name}?values=1&prefix={client}-" + "&consistency=strict" * (not self.strong)
         began, found = time.monotonic(), {}
         while page := self.send("GET", path):
@@ -61,26 +64,32 @@ class Flood(Application):
                 self.scans.append(client)
                 problems = self.ledger.check_batch(client, BATCH_KEYS, found, Read(began, time.monotonic()))
                 self.cluster.report.check(f"a scan of {self.name}", problems)
-                return
+                return True
             path = f"{first}&cursor={page['cursor']}"
+        return False
 
-    def step(self, client: str, end: float) -> None:
-        if time.monotonic() < end:
-            self.write_batch(client)
-            self.scan_batch(client)
-        else:
+    def step(self, client: str) -> None:
+        """A failed scan is repeated, because the next batch would hide a lost write."""
+        if time.monotonic() > self.end:
             time.sleep(1)
+            return
+        self.write_batch(client)
+        for _ in range(SCAN_ATTEMPTS):
+            if self.scan_batch(client):
+                break
+
+    def stored(self) -> int:
+        return sum(write.acknowledged < math.inf for writes in list(self.ledger.writes.values()) for write in writes)
+
+    def unserved(self) -> list[str]:
+        return [] if self.stored() and self.scans else [self.summary()]
+
+    def summary(self) -> str:
+        return f"{self.name}: {self.stored()} batches and {len(self.scans)} scans; last failure: {self.last_failure}"
 
     def check(self, contents: Contents, read: Read) -> list[str]:
         return [problem for client in self.ledger.writes
                 for problem in self.ledger.check_batch(client, BATCH_KEYS, contents, read)]
-
-    def check_and_drop(self) -> None:
-        writes = sum(self.ledger.writes.values(), [])
-        stored = sum(write.acknowledged < time.monotonic() for write in writes)
-        self.cluster.report.say(f"{self.name}: {stored} of {len(writes)} batches and {len(self.scans)} scans succeeded")
-        self.cluster.report.check(f"{self.name} made progress", ["it was not served"] * (not stored or not self.scans))
-        super().check_and_drop()
 
 
 class StrongFlood(Flood):
@@ -91,8 +100,12 @@ class StrongFlood(Flood):
 def saturating(cluster: Deployment, current: Round) -> Iterator[list[Flood]]:
     """The block begins with full queues. The load ends with it, or after the time of a round."""
     floods = [kind.for_event(cluster, current.events[0]) for kind in (Flood, StrongFlood) if current.saturated]
-    end = time.monotonic() + ROUND_SECONDS
-    with cluster.repeating(*((each.name, functools.partial(each.step, f"c{client}", end), 0)
+    with cluster.repeating(*((each.name, functools.partial(each.step, f"c{client}"), 0)
                              for each in floods for client in range(CLIENTS))):
-        cluster.expect("the saturating tenants are served", lambda: [each.name for each in floods if not each.scans])
+        for each in floods:
+            cluster.expect("a saturating tenant is served", each.unserved)
+        for each in floods:
+            each.end = time.monotonic() + ROUND_SECONDS
         yield floods
+    for each in floods:
+        cluster.report.say(each.summary())

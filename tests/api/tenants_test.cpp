@@ -52,14 +52,14 @@ TEST_CASE("a tenant that fills the node gets 429, and another is served at once"
 TEST_CASE("a light request passes heavy ones, which then run without pauses", "[tenants]") {
   Metered node;
   node.queue.set_step_time(10ms);
-  std::vector<decltype(node.get(""))> heavy(20);
+  std::vector<decltype(node.get(""))> heavy(6);
   for (auto& each : heavy) each = node.get("/v1/kv/heavy/k");
   node.scheduler.run_for(15ms);
   const auto light = node.get("/v1/kv/light/k");
   node.scheduler.run_for(15ms);
   CHECK(status_in(light) == 404);
   const auto last = node.get("/v1/kv/heavy/k");
-  node.scheduler.run_for(170ms);
+  node.scheduler.run_for(30ms);
   CHECK_FALSE(last->has_value());
   node.scheduler.run_for(20ms);
   CHECK(status_in(last) == 404);

@@ -107,7 +107,7 @@ def measure_all(folder: pathlib.Path, options: argparse.Namespace) -> Iterator[t
 
 def print_figures(results: dict[str, Results]) -> None:
     def row(load: Load, figures: Figures) -> list[object]:
-        requests = 0 if load.beside else sum(figures.parts)  # the disk does not tell whose reads it serves
+        requests: float = 0 if load.beside else sum(figures.parts)  # the disk does not tell whose reads it serves
         values = (figures.rate, figures.milliseconds(0.5), figures.milliseconds(0.99),
                   quotient(figures.disk.reads, requests), quotient(figures.disk.read_bytes / 1024, requests))
         return [*map(cell, values), len(figures.failures)]
@@ -171,8 +171,11 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="ouro-bench-") as scratch:
         folder = pathlib.Path(options.dir or scratch, f"{options.keys}x{options.record_bytes}")
         folder.mkdir(parents=True, exist_ok=True)
-        results = dict(measure_all(folder, options))
-    print_figures(results)
+        results: dict[str, Results] = {}
+        try:
+            results.update(measure_all(folder, options))
+        finally:
+            print_figures(results)  # also of the servers before one that failed
     return 0 if options.real or print_targets(results, len(options.buckets)) else 1
 
 

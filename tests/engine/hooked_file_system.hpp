@@ -25,6 +25,9 @@ class HookedFileSystem final : public FileSystem {
   /// Every file that is created from now on is replaced by what `wrap` makes of it.
   using Wrap = std::function<std::unique_ptr<WritableFile>(std::unique_ptr<WritableFile>)>;
   void wrap_created(Wrap wrap) { wrap_ = std::move(wrap); }
+  /// The same for files that are opened.
+  using WrapOpened = std::function<std::unique_ptr<RandomFile>(std::unique_ptr<RandomFile>)>;
+  void wrap_opened(WrapOpened wrap) { wrap_opened_ = std::move(wrap); }
 
   Result<std::unique_ptr<WritableFile>> create(const std::string& path) override {
     if (hook_ && path.find(part_) != std::string::npos) std::exchange(hook_, nullptr)();
@@ -33,7 +36,9 @@ class HookedFileSystem final : public FileSystem {
     return file;
   }
   Result<std::unique_ptr<RandomFile>> open(const std::string& path) override {
-    return files_.open(path);
+    auto file = files_.open(path);
+    if (file && wrap_opened_) return wrap_opened_(std::move(*file));
+    return file;
   }
   Result<std::string> read_file(const std::string& path) override { return files_.read_file(path); }
   Result<std::uint64_t> file_size(const std::string& path) override {
@@ -69,6 +74,7 @@ class HookedFileSystem final : public FileSystem {
   std::string part_;
   std::function<void()> hook_;
   Wrap wrap_;
+  WrapOpened wrap_opened_;
 };
 
 }  // namespace ouro::engine

@@ -51,7 +51,7 @@ engine_tests += files(
 )
 engine_tests += files('maintenance_test.cpp', 'encryption_test.cpp', 'compaction_scale_test.cpp')
 engine_tests += files('partition_test.cpp', 'range_purge_test.cpp', 'value_files_test.cpp')
-engine_tests += files('bulk_load_test.cpp')
+engine_tests += files('bulk_load_test.cpp', 'cold_reads_test.cpp')
 engine_tests += files('value_collection_test.cpp', 'value_dictionary_test.cpp')
 if engine_tests.length() > 0
   suites += {'engine': [engine_tests, [engine, sim, threads, golden_root]]}

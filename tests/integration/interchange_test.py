@@ -297,6 +297,17 @@ class Tools(cluster.ClusterTest):
         self.assertEqual(self.node.get("leased", "cut-copy").status, 404)
         self.ouro("export", "ordinary", "--snapshot", expect=FAILED)
 
+    def test_an_unordered_export_has_the_same_lines(self):
+        for conflict in ("lww", "strong"):
+            bucket = f"unordered-{conflict}"
+            self.configure(bucket, conflict=conflict)
+            for number in range(20):
+                self.node.put(f"k{number}", b"v", bucket=bucket)
+            ordered = self.ouro("export", bucket).stdout.splitlines()
+            unordered = self.ouro("export", bucket, "--unordered").stdout.splitlines()
+            self.assertCountEqual(unordered, ordered)
+            self.assertEqual(unordered == ordered, conflict == "strong")
+
     def test_an_edit_of_a_strong_bucket_names_metadata_that_no_header_can_carry(self):
         self.configure("named", conflict="strong")
         line = json.dumps({"bucket": "named", "key": "k", "value": "v", "meta": {"first name": "x"}})

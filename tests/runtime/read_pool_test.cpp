@@ -3,14 +3,19 @@
 #include "tests/support/catch.hpp"
 #include "tests/support/step_timers.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <deque>
 #include <memory>
 #include <stdexcept>
+#include <string>
 #include <utility>
 #include <vector>
 
 namespace ouro::read_pool_test {
 namespace {
+
+using namespace std::chrono_literals;
 
 /// Runs a job when the test says so.
 class HandLane final : public Lane {
@@ -39,7 +44,22 @@ struct Pool {
       if (lane->waiting() > 0) return *lane;
     throw std::runtime_error("no lane has anything to do");
   }
+  void run_all() {
+    while (std::ranges::any_of(lanes, &HandLane::waiting)) busy().run_one();
+  }
+  /// Starts work that never ends by itself, in steps of 100 ms.
+  void start_steps(Duration timeout, bool may_be_short) {
+    const auto step = [this, may_be_short](const StepTimer& timer) {
+      ++steps;
+      clock.time += 100ms;
+      return may_be_short && timer.is_late();
+    };
+    run_steps(*pool, {&clock, clock.time + timeout}, step,
+              [this](const Result<Duration>& waited) { outcomes.push_back(waited); });
+  }
 
+  unsigned steps = 0;
+  std::vector<Result<Duration>> outcomes;
   HandClock clock;
   std::vector<HandLane*> lanes;
   std::unique_ptr<ReadPool> pool;
@@ -80,6 +100,63 @@ TEST_CASE("what still waits when the lanes go is let go of unrun") {
   p.pool.reset();
   CHECK(owned.use_count() == 1);
   CHECK(*owned == 1);
+}
+
+TEST_CASE("long jobs leave half of the lanes to the lookups of their class") {
+  Pool p(4);
+  for (int job = 0; job < 64; ++job) p.pool->long_jobs().post([] {});
+  CHECK(std::ranges::count_if(p.lanes, &HandLane::waiting) == 2);
+  p.pool->post([] {});
+  CHECK(std::ranges::count_if(p.lanes, &HandLane::waiting) == 3);
+}
+
+TEST_CASE("on a single lane, lookups and long jobs alternate") {
+  Pool p(1);
+  std::string ran;
+  for (int job = 0; job < 3; ++job) p.pool->post([&ran] { ran += 's'; });
+  for (int job = 0; job < 3; ++job) p.pool->long_jobs().post([&ran] { ran += 'l'; });
+  p.run_all();
+  CHECK(ran == "slslsl");
+}
+
+TEST_CASE("a page of another class waits for one step, and the wait is counted") {
+  Pool p(1);
+  for (int page = 0; page < 9; ++page) p.start_steps(1min, true);
+  const WorkScope scope(WorkClass::first_tenant);
+  p.pool->long_jobs().post([&p] { CHECK(p.steps == 1); });
+  p.busy().run_one();
+  CHECK(p.pool->waits().counts().percentile(1) / 10'000'000 >= 9);
+  p.run_all();
+}
+
+TEST_CASE("stepped work is asked to end after half a second, before new work begins") {
+  Pool p(1);
+  p.start_steps(5s, true);
+  p.start_steps(5s, true);
+  p.run_all();
+  CHECK(p.steps == 6);
+  CHECK(*p.outcomes.at(0) == 0s);
+  CHECK(*p.outcomes.at(1) == 500ms);
+}
+
+TEST_CASE("stepped work stops at its deadline") {
+  Pool p(1);
+  p.start_steps(250ms, false);
+  for (int job = 0; job < 4; ++job) p.busy().run_one();
+  CHECK(p.steps == 3);
+  CHECK(p.outcomes.at(0).error().code == ErrorCode::timeout);
+}
+
+TEST_CASE("a queue that cannot meet a deadline refuses at once, and only the class that fills it") {
+  Pool p(1);
+  p.start_steps(5s, false);
+  p.run_all();
+  for (int page = 0; page < 30; ++page) p.start_steps(1min, true);
+  p.start_steps(2s, true);
+  CHECK(p.outcomes.at(1).error().code == ErrorCode::busy);
+  const WorkScope scope(WorkClass::first_tenant);
+  p.start_steps(2s, true);
+  CHECK(p.outcomes.size() == 2);
 }
 
 }  // namespace

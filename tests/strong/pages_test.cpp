@@ -6,10 +6,12 @@
 #include "tests/strong/indexed_bucket.hpp"
 #include "tests/strong/merged_page.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/step_timers.hpp"
 
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -146,7 +148,14 @@ struct SeparatedRows final : Rows {
   std::shared_ptr<const engine::Snapshot> snapshot() const override { return stored->snapshot(); }
 
   std::shared_ptr<const Rows> stored;
-  mutable unsigned values_read = 0;
+  mutable unsigned values_read = 0, groups_read = 0;
+
+ private:
+  Status get_group(std::span<engine::Lookup> lookups, engine::ReadOptions options) const override {
+    ++groups_read;
+    for (engine::Lookup& lookup : lookups) REQUIRE(Rows::get(std::span(&lookup, 1), options));
+    return {};
+  }
 };
 
 TEST_CASE("an outline reads values only if the index does not decide the query", "[pages]") {
@@ -168,6 +177,29 @@ TEST_CASE("an outline reads values only if the index does not decide the query",
   };
   CHECK(values_read_for(R"({"where":{"n":{"gt":0}}})") == 0);
   CHECK(values_read_for(R"({"where":{"n":{"gt":0},"pad":{"prefix":"x"}}})") == 2);
+}
+
+TEST_CASE("a shard reads a page in groups, and ends it after one if it is late", "[pages]") {
+  IndexedBucket bucket(1);
+  bucket.build({.fields = {"n"}});
+  fill(bucket, 100, 10);
+  for (const bool indexed : {false, true}) {
+    for (const bool reverse : {false, true}) {
+      const SeparatedRows rows(bucket.leader(0));
+      const PageSource source{rows.snapshot()};
+      PageCall call{.items_max = 90, .bytes_max = 1 << 20, .reverse = reverse};
+      if (indexed) call.index = bucket.range_of_query("{}");
+      for (const StepTimer* const timer : {&always_pausing, &always_late}) {
+        const Outcome<Page> page = scan_page(rows, call, source, *timer).finish();
+        REQUIRE(page);
+        CHECK(page->more);
+        CHECK(page->items.size() == (timer == &always_late ? 32 : 90));
+        for (std::size_t at = 0; at < page->items.size(); ++at)
+          CHECK(page->items[at].key == key_of(reverse ? 99 - at : at));
+      }
+      CHECK(rows.groups_read == (indexed ? 4 : 0));
+    }
+  }
 }
 
 TEST_CASE("a page fetches the values that a split has moved since its outline", "[pages]") {

@@ -1,5 +1,6 @@
 #include "kv/scan/coverage.hpp"
 
+#include "runtime/deadline.hpp"
 #include "tests/support/catch.hpp"
 
 namespace coverage_test {
@@ -38,6 +39,18 @@ TEST_CASE("who failed is not asked again, and too few replicas are none") {
   coverage.failed(c);
   CHECK(coverage.choose(Nodes{a, b, c}, 2, everybody).empty());
   CHECK(coverage.choose(Nodes{a, b, c}, 1, everybody) == Nodes{b});
+}
+
+TEST_CASE("an overloaded replica is asked once more, and then makes the scan overloaded") {
+  Coverage coverage(NodeId{1});
+  const auto reachable = [](NodeId) { return true; };
+  coverage.failed(NodeId{2}, {ErrorCode::busy, "the arc is being rebuilt"});
+  CHECK_FALSE(coverage.overload());
+  coverage.failed(NodeId{3}, disk_overloaded());
+  CHECK(coverage.wait_for_slow(reachable));
+  coverage.failed(NodeId{3}, disk_overloaded());
+  CHECK_FALSE(coverage.wait_for_slow(reachable));
+  CHECK(coverage.overload().value_or(Failure()).code == FailureCode::overloaded);
 }
 
 }  // namespace coverage_test

@@ -308,5 +308,44 @@ TEST_CASE("compactions let a name go with its key", "[names]") {
   CHECK_FALSE(may_drop("name", "damaged"));
 }
 
+TEST_CASE("late pages of lists and queries end after a group, and together have every key",
+          "[names]") {
+  Transfer t;
+  build_key_index(t.a().db());
+  for (unsigned key = 0; key < 80; ++key) t.a().put(key, "{}");
+  for (const char* const query : {"", "{}"}) {
+    for (const bool backwards : {false, true}) {
+      NameOrder order = order_of(100);
+      order.query.text = query;
+      order.backwards = backwards;
+      const std::vector<std::string> all = names_of(read(t.a(), order));
+      std::vector<std::string> joined;
+      for (const std::size_t size : {32U, 32U, 16U}) {
+        const auto page =
+            read_names(t.a().db(), order, {}, ReadMode::blocking, always_late).finish();
+        REQUIRE(page);
+        const std::vector<std::string> names = names_of(*page);
+        CHECK(names.size() == size);
+        joined.insert(backwards ? joined.begin() : joined.end(), names.begin(), names.end());
+        (backwards ? order.end : order.start) = page->end;
+      }
+      CHECK(joined == all);
+    }
+  }
+}
+
+TEST_CASE("a late count returns no summary of a part of its range", "[names]") {
+  Transfer t;
+  build_key_index(t.a().db());
+  for (unsigned key = 0; key < 40; ++key) t.a().put(key, "{}");
+  NameOrder order = order_of(100);
+  order.query = {.text = R"({"count":true})", .summarize = true};
+  CHECK(read(t.a(), order).summaries.at(0).examined == 40);
+  const auto late = read_names(t.a().db(), order, {}, ReadMode::blocking, always_late).finish();
+  REQUIRE(late);
+  CHECK(late->needs_verdicts);
+  CHECK(late->summaries.empty());
+}
+
 }  // namespace
 }  // namespace ouro::kv::name_scan_test

@@ -147,6 +147,15 @@ TEST_CASE("stepped work stops at its deadline") {
   CHECK(p.outcomes.at(0).error().code == ErrorCode::timeout);
 }
 
+TEST_CASE("under overload, work does not begin shortly before its deadline") {
+  Pool p(1);
+  for (int page = 0; page < 30; ++page) p.start_steps(2s, true);
+  for (int page = 0; page < 30; ++page) p.start_steps(1min, true);
+  while (p.outcomes.size() < 30) p.busy().run_one();
+  CHECK(p.clock.time == Instant(1600ms));
+  CHECK(p.outcomes.back().error().code == ErrorCode::busy);
+}
+
 TEST_CASE("a queue that cannot meet a deadline refuses at once, and only the class that fills it") {
   Pool p(1);
   p.start_steps(5s, false);

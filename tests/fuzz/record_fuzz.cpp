@@ -4,6 +4,7 @@
 #include "base/coding.hpp"
 #include "base/hash.hpp"
 #include "kv/model/object.hpp"
+#include "kv/model/partial_record.hpp"
 #include "kv/model/retries.hpp"
 #include "kv/model/sessions.hpp"
 #include "kv/model/types/share.hpp"
@@ -41,6 +42,7 @@ void check_record(const std::string& record) {
   const Result<Object> object = decode_record(SharedBytes(std::string(record)));
   if (!object) return;
   const std::string bytes = bytes_of_record(*object);
+  check(outline_record(record)->digest == digest(*object));
   const Result<Object> again = decode_record(SharedBytes(std::string(bytes)));
   check(again && bytes_of_record(*again) == bytes);
 

@@ -1,3 +1,4 @@
+#include "base/hash.hpp"
 #include "base/random.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/partial_record.hpp"
@@ -39,6 +40,32 @@ Object sample() {
   object.live = {first, sibling(dot(n1, 300, 2), "")};
   object.rest = DotSet{dot(n2, 4), dot(n2, 9)};
   return object;
+}
+
+TEST_CASE("the outline of a whole or partial record has the released digest of its object") {
+  for (unsigned removed = 0; removed < 8; ++removed) {
+    Object object;
+    std::string names;
+    for (std::uint32_t i = 0; i < 3; ++i) {
+      Sibling& entry = object.live.emplace_back();
+      entry.dot = {{NodeId{i + 1}, 2}, 300};
+      entry.removed = (removed >> i & 1) != 0;
+      put_fixed(names, i + 1);
+      put_fixed(names, std::uint32_t{2});
+      put_fixed(names, std::uint64_t{300});
+      names.append(entry.removed ? 1 : 0, '\0');
+    }
+    CHECK(digest(object) == hash64(names));
+    const std::string whole(joined(encode_record(object)).view());
+    for (const std::string& record : {whole, record_summary(object.live).value_or("") + whole}) {
+      const Result<RecordOutline> outline = outline_record(record);
+      REQUIRE(outline);
+      CHECK(outline->digest == hash64(names));
+      CHECK(outline->first == object.live[0].dot);
+      CHECK(outline->has_value == (removed != 7));
+      CHECK_FALSE(outline_record(record.substr(0, record.size() - 1)));
+    }
+  }
 }
 
 TEST_CASE("a partial record stands for its record, and is never taken for a whole one",

@@ -68,20 +68,18 @@ ToldNames merge_names(std::vector<NamePage> pages, const std::vector<std::uint8_
     const bool beyond =
         next != nullptr && !backwards && !told.end.empty() && next->name >= told.end;
     if (next == nullptr || beyond) return told;
-    const std::string name = next->name;
     const std::uint64_t digest = next->digest;
     const ring::Arc arc = next->arc;
     std::size_t alike = 0;
-    ToldName merged;
-    merged.key.name = name;
+    ToldName& merged = told.names.emplace_back();
+    merged.key.name = next->name;
     for (NameCursor& cursor : cursors) {
-      if (cursor.at == cursor.end || cursor.at->name != name) continue;
+      if (cursor.at == cursor.end || cursor.at->name != merged.key.name) continue;
       if (cursor.at->digest == digest) ++alike;
       if (cursor.at->full) merged.key = std::move(*cursor.at);
       ++cursor.at;
     }
     merged.agreed = merged.key.full && arc < needed.size() && alike == needed[arc];
-    told.names.push_back(std::move(merged));
   }
 }
 

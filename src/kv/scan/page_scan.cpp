@@ -117,8 +117,8 @@ Steps<Result<Page>> read_page(engine::Db& db, const PageOrder& order, PageLimits
           break;
         }
         if (pauses) co_await end_of_step;
-        // All replicas of a backup's read stop at the same key, whether or not they co_return
-        // values.
+        // A backup's pages are full at the same key, with or without values, so none is read in
+        // vain.
         const std::size_t row_size =
             rows->key().size() +
             (order.whole ? whole_record_size(rows->value()) : rows->value().size());

@@ -95,6 +95,11 @@ class Warnings(ClusterTest):
         self.assertNotIn("warning", self.errors_of("scan", "sessions", "--prefix", "other"))
         self.assertNotIn("warning", self.errors_of("bucket", "truncate", "sessions", "--yes"))
 
+    def test_only_a_bucket_with_keys_has_something_at_risk(self):
+        self.assertNotIn("warning", self.errors_of("bucket", "set", "cache", "conflict=lww"))
+        self.node.put("k", b"v", bucket="cache")
+        self.assert_warns("can be lost", "bucket", "set", "cache", "durability=memory")
+
     def test_an_empty_query_says_why_nothing_can_match(self):
         send(self.node, "PUT", "/v1/buckets/strong", {"conflict": "strong", "shards": 1})
         for bucket in "plain", "strong":

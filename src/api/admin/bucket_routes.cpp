@@ -89,7 +89,8 @@ Error cannot_look(const std::string& bucket, const kv::Failure& failure) {
                                " has keys, which this change depends on: " + cause + ". Try again"};
 }
 
-Task<cluster::KeySearch> search_keys(const Services& with, std::string bucket) {
+Task<cluster::KeySearch> search_keys(const Services& with, std::string bucket,
+                                     Duration time = looking_time) {
   kv::List list;
   list.r = cluster::bucket(*with.administration.state(), bucket).n;
   list.bucket = bucket;
@@ -97,7 +98,7 @@ Task<cluster::KeySearch> search_keys(const Services& with, std::string bucket) {
   list.order = kv::ListOrder::token;
   // All replicas that are there, and whoever may stand in for them: the only copy may be a hint.
   list.partial = list.kept = true;
-  list.deadline = with.clock.now() + looking_time;
+  list.deadline = with.clock.now() + time;
   cluster::KeySearch search{.silent = silent_nodes(with, bucket)};
   while (true) {
     const kv::Outcome<kv::Listing> page = co_await with.lister.list(list);
@@ -262,6 +263,15 @@ Checked<bool> wants_plan(const Call& call) {
   return dry_run;
 }
 
+/// An empty bucket has nothing at risk, so only the warnings in `kept` remain.
+Task<void> drop_risks_if_empty(const Call& call, std::vector<std::string>& risks,
+                               const std::vector<std::string>& kept) {
+  // A node that hangs must not make a finished change time out.
+  const Duration time = wants_warnings(call) ? looking_time : looking_time / 2;
+  const cluster::KeySearch search = co_await search_keys(call.services, call.name.bucket, time);
+  if (!search.found && !search.failure && search.silent.empty()) risks = kept;
+}
+
 Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method, bool overwrites) {
   const Services& with = call.services;
   cluster::BucketEdit edit{cluster::BucketEdit::Kind::configure, call.name.bucket};
@@ -281,13 +291,13 @@ Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method
   if (!wanted) co_return wanted.error();
   edit.properties = std::move(wanted->properties);
   std::vector<std::string> risks = risks_of(with, edit);
-  if (wants_warnings(call) && !risks.empty() && !is_strong_bucket(with, edit.name)) {
-    // The CLI would otherwise prompt for an empty bucket, which has nothing at risk.
-    const cluster::KeySearch search = co_await search_keys(with, edit.name);
-    if (!search.found && !search.failure && search.silent.empty()) risks.clear();
-  }
+  const bool may_be_empty =
+      !risks.empty() && !is_strong_bucket(with, edit.name) && silent_nodes(with, edit.name).empty();
   risks.insert(risks.end(), wanted->warnings.begin(), wanted->warnings.end());
-  if (wants_warnings(call)) co_return *warnings_response(call, risks);
+  if (wants_warnings(call)) {
+    if (may_be_empty) co_await drop_risks_if_empty(call, risks, wanted->warnings);
+    co_return *warnings_response(call, risks);
+  }
   const Checked<bool> dry_run = wants_plan(call);
   if (!dry_run) co_return dry_run.error();
   if (*dry_run) co_return co_await plan_bucket(call, std::move(edit), risks);
@@ -296,6 +306,7 @@ Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method
                         !is_strong_bucket(with, edit.name));
   const Status edited = co_await edit_bucket(call, std::move(edit));
   if (!edited) co_return bucket_change_problem(edited.error());
+  if (may_be_empty) co_await drop_risks_if_empty(call, risks, wanted->warnings);
   const auto state = with.administration.state();
   co_return with_warnings(
       json_response(call.asked, bucket_json(*state, call.name.bucket), creates ? 201 : 200), risks);

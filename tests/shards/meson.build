@@ -19,4 +19,6 @@ suites += {'shards': [
     'slot_loader_test.cpp',
     'waiters_test.cpp',
     'watches_test.cpp',
+    'full_link_test.cpp',
+    'link_window_test.cpp',
   ), [sim_cluster, strong, json]]}

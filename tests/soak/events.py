@@ -259,6 +259,14 @@ def cut(cluster, event, machine):
         cluster.wait_ready(machine)
 
 
+def narrow_link(cluster: Deployment, event: Event, machine: Machine) -> None:
+    """It counts as an outage, because the node may fall behind."""
+    with cluster.outage(machine.name):
+        with network.narrow_links([machine.node], random.Random(event.seed).choice((10, 20))):
+            time.sleep(event.seconds)
+        cluster.wait_ready(machine)
+
+
 def region_cut(cluster, event):
     with cluster.outage(LINK), network.partition(cluster.region(HOME), cluster.region(REMOTE)):
         hold_fault(cluster, event, REMOTE, "region_unreachable")

@@ -9,6 +9,8 @@ import socketserver
 import subprocess
 import sys
 import threading
+from collections.abc import Iterator
+from typing import Any
 
 from harness import tool
 
@@ -31,6 +33,7 @@ def enter_namespaces():
         if subprocess.run([*UNSHARE, "true"], check=False).returncode:
             sys.exit("the soak needs user namespaces: allow them, or run it as root")
         os.execvpe("unshare", [*UNSHARE, sys.executable, "-B", *sys.argv], {**os.environ, "OURO_SOAK_UNSHARED": "1"})
+    os.environ["PATH"] += ":/usr/sbin"  # for tc
     tool("ip", "link", "set", "lo", "up")
     # Local addresses are normally looked up before any other rule applies.
     tool("ip", "rule", "add", "priority", 100, "lookup", "local")
@@ -59,6 +62,23 @@ def partition(side, other_side, peer_port_only=False):
         yield
     finally:
         change("delete")
+
+
+@contextlib.contextmanager
+def narrow_links(nodes: list[Any], mbit: int) -> Iterator[None]:
+    """Limits what reaches the peer port of each node, behind a queue of 50 ms. Only one block may run at a time."""
+    commands = ["qdisc add dev lo root handle 1: htb"]
+    for number, node in enumerate(nodes, 1):
+        commands += [f"class add dev lo parent 1: classid 1:{number} htb rate {mbit}mbit "
+                     "burst 128k cburst 128k quantum 65536",
+                     f"qdisc add dev lo parent 1:{number} bfifo limit {mbit * 6250 + (128 << 10)}",
+                     f"filter add dev lo parent 1: protocol ip u32 match ip dst {node.host} "
+                     f"match ip dport {node.port + 1} 0xffff flowid 1:{number}"]
+    tool("tc", "-batch", "-", input="\n".join([*commands, ""]).encode())
+    try:
+        yield
+    finally:
+        tool("tc", "qdisc", "delete", "dev", "lo", "root")
 
 
 class Balancer(socketserver.ThreadingTCPServer):

@@ -20,7 +20,7 @@ AT_HOME = ("death", "shrink", "two_deaths", "death_beside_cache", "blocked_port"
            "corruption_beside_cache")
 KINDS = (*ALONE, *DESTRUCTIVE, *RESIZING, "key_rotation", "full_quota", "heavy_tenant", "burst", "conversion",
          *ON_DESTINATION, "region_cut", "slow_disk", "hung_disk", "crash_loop", "cut", "blocked_port",
-         "clock_skew", "rolling_restart")
+         "narrow_link", "clock_skew", "rolling_restart")
 FULL_SECONDS = ROUND_SECONDS * ((len(KINDS) + len(ALONE) + 1) // 2)  # the shortest run that has every kind
 
 

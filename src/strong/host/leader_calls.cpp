@@ -73,7 +73,7 @@ Task<ShardReply> LeaderCalls::call(NodeId leader, ShardCall request, Instant dea
     waiting_.items(flow).push_back({call, bytes});
     host_.request_turn(flow.id);
     const Duration time = std::max(deadline - began, Duration::zero());
-    const Instant latest = deadline - std::clamp(write_times_[leader], time / 5, time / 2);
+    const Instant latest = deadline - std::clamp(links_.write_time(leader), time / 5, time / 2);
     while (!call->started && host_.now() < latest) co_await call->timer->wait_until(latest);
     if (!call->started)
       std::erase_if(waiting_.items(flow), [&call](const Write& each) { return each.call == call; });
@@ -83,7 +83,7 @@ Task<ShardReply> LeaderCalls::call(NodeId leader, ShardCall request, Instant dea
   while (!call->reply && host_.now() < deadline) co_await call->timer->wait_until(deadline);
   call->timer.reset();
   const Instant now = host_.now();
-  if (flow.large) write_times_[leader] = (3 * write_times_[leader] + (now - started)) / 4;
+  if (flow.large) links_.write_time(leader) = (3 * links_.write_time(leader) + (now - started)) / 4;
   if (call->kind != RequestClass::other) {
     const bool wrote = call->kind == RequestClass::write;
     host_.governor->served(wrote ? kv::Served::write : kv::Served::read, now - began, now);
@@ -129,7 +129,7 @@ bool LeaderCalls::has_room(const Flow& flow) {
 void LeaderCalls::admit_waiting() {
   const auto oldest_in_time = [this](const Flow& flow, auto& writes) {
     if (!has_room(flow)) return writes.end();
-    const Instant done = host_.now() + 2 * write_times_[flow.leader];
+    const Instant done = host_.now() + 2 * links_.write_time(flow.leader);
     return std::ranges::find_if(
         writes, [&](const Write& each) { return !flow.large || each.call->deadline > done; });
   };

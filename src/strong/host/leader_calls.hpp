@@ -4,7 +4,6 @@
 #include "strong/host/flow_queues.hpp"
 #include "strong/host/shard_links.hpp"
 
-#include <map>
 #include <memory>
 #include <vector>
 
@@ -54,7 +53,6 @@ class LeaderCalls {
   FlowQueues<Flow, Write> waiting_;
   std::vector<Write> unlogged_;  // admitted, and waiting for the disk, a hold or another shard
   std::size_t unproposed_ = 0;
-  std::map<NodeId, Duration> write_times_;  // by leader: of large writes, from their admission
 };
 
 }  // namespace ouro::strong

@@ -18,6 +18,7 @@ class LinkWindow {
 
   /// While this is not 0, a message of any size may be sent.
   std::size_t room(Instant now) const;
+  bool is_idle() const { return messages_.empty(); }
   std::size_t in_flight() const { return in_flight_; }
   /// Returns the number with which ended() must be called once.
   std::uint64_t sent(std::size_t bytes, Instant now);

@@ -30,9 +30,12 @@ ShardLinks::ShardLinks(HostContext& host, ReplicaSet& replicas, std::function<vo
     : host_(host), replicas_(replicas), opened_(std::move(opened)) {}
 
 ShardLinks::Link& ShardLinks::link_to(NodeId to) {
-  std::shared_ptr<Link>& link = links_[to];
-  if (!link) link = std::make_shared<Link>(Link{to});
-  return *link;
+  if (const auto found = links_.find(to); found != links_.end()) return *found->second;
+  // Each new peer clears out the former members, so that they do not accumulate.
+  std::erase_if(links_, [view = host_.parts.metadata.view()](const auto& each) {
+    return view->node(each.first) == nullptr && each.second->window.is_idle();
+  });
+  return *(links_[to] = std::make_shared<Link>(Link{to}));
 }
 
 bool ShardLinks::has_room(const Link& link) const {

@@ -29,6 +29,8 @@ class ShardLinks {
   /// The room in the peer's window for a new write of the shard, after the appends that go first.
   std::size_t room(NodeId to, ShardId id);
   bool has_queued() const;
+  /// The recent time from the admission of a large write to the response of this leader.
+  Duration& write_time(NodeId leader) { return link_to(leader).write_time; }
 
  private:
   struct Append {
@@ -44,6 +46,7 @@ class ShardLinks {
     NodeId to{};
     LinkWindow window{};
     FlowQueues<ShardId, Append> appends{};
+    Duration write_time{};
     bool congested = false;
     // Of the current turn.
     OpenBundle open{};

@@ -59,9 +59,9 @@ void LinkWindow::ended(std::uint64_t number, bool acknowledged, Instant now) {
   capacity_ = round_trip > horizon() ? measured : std::max(capacity_, measured);
 }
 
-// It rises gradually, because one slow response need not mean a longer route.
+// An average, unlike a minimum, includes the time for which busy nodes wait for a CPU.
 void LinkWindow::probed(Duration round_trip) {
-  base_ = std::min({round_trip, (3 * base_ + round_trip) / 4, base_round_trip_max});
+  base_ = std::min((7 * base_ + round_trip) / 8, base_round_trip_max);
 }
 
 }  // namespace ouro::strong

@@ -1,7 +1,6 @@
 #include "net/os/process_resources.hpp"
 
 #include "base/hash.hpp"
-#include "net/disk/posix_file.hpp"
 
 #include <dirent.h>
 #include <sys/resource.h>
@@ -63,8 +62,6 @@ Resources process_resources(const std::string& directory) {
   found.resident = resident * page;
   found.threads = entries_of("/proc/self/task") + 1;  // no descriptor among these
   found.open_files = open_descriptors();
-  found.syncs = sync_totals().count;
-  found.sync_us = sync_totals().microseconds;
 
   rusage usage{};
   if (::getrusage(RUSAGE_SELF, &usage) == 0)

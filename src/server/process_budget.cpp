@@ -1,6 +1,7 @@
 #include "server/process_budget.hpp"
 
 #include "api/http/body_admission.hpp"
+#include "net/disk/posix_file.hpp"
 #include "net/os/file_limit.hpp"
 #include "net/os/process_resources.hpp"
 #include "server/log.hpp"
@@ -96,6 +97,8 @@ void ProcessBudget::on_rejected(net::ConnectionLimit limit) {
 
 Resources ProcessBudget::resources() const {
   Resources found = net::process_resources(data_directory_);
+  found.syncs = net::sync_totals().count;
+  found.sync_us = net::sync_totals().microseconds;
   const auto now = std::chrono::steady_clock::now();
   found.open_files_reserved = net::reserved_descriptors(found.open_files_max);
   found.rejected_for_files = {for_files_.count.value(), now < for_files_.reported_until.load()};

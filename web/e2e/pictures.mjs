@@ -1,5 +1,5 @@
 // Makes the pictures of docs/: real nodes under load, while a fourth joins, and then two regions.
-// Needs cwebp (Debian's package webp). `npm run pictures -- ring data` makes only these.
+// Needs cwebp (Debian's package webp). `npm run pictures -- plan data` makes only these.
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
@@ -60,7 +60,6 @@ async function oneRegion() {
   const clients = Array.from({ length: 9 }, (_, i) => client(i));
   await sleep(warm_seconds * 1000);
   await shoot('overview', 'overview');
-  await shoot('ring', 'ring?key=cities/porto');
   await shoot('data', 'data?bucket=cities&key=lisbon');
 
   demo.run(['serve', '--join', `127.0.0.1:${demo.port + 3}`, '--name', 'n4', '--http-port', demo.spare, '--peer-port', demo.spare + 1, '--data-dir', `${demo.folder}/n4`]);
@@ -92,7 +91,7 @@ async function twoRegions() {
 
 try {
   mkdirSync(folder, { recursive: true });
-  if (['overview', 'ring', 'data', 'plan', 'nodes'].some(wanted)) await oneRegion();
+  if (['overview', 'data', 'plan', 'nodes'].some(wanted)) await oneRegion();
   if (wanted('regions')) await twoRegions();
 } finally {
   busy = false;

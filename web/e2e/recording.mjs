@@ -8,18 +8,18 @@ import { Healing } from './healing.mjs';
 
 const target = new URL('../../docs/images/healing.webp', import.meta.url).pathname;
 const [demo, browser] = await Promise.all([Demo.start(), openBrowser()]);
-const page = await browser.newPage({ viewport: { width: 1200, height: 700 }, colorScheme: 'light' });
+const page = await browser.newPage({ viewport: { width: 1366, height: 768 }, colorScheme: 'light' });
 const frames = [];
 
 function showCaption(text) {
   const caption = (globalThis.caption ??= document.body.appendChild(document.createElement('p')));
-  caption.style.cssText = 'position: fixed; right: 32px; bottom: 18px; width: 400px; padding: 10px 16px; font-size: 20px; background: var(--ink); color: var(--ground)';
+  caption.style.cssText = 'position: fixed; right: 32px; bottom: 0; width: 400px; padding: 18px 16px; font-size: 22px; background: var(--ink); color: var(--ground)';
   caption.textContent = text;
 }
 
 async function shoot(caption) {
   await page.evaluate(showCaption, caption);
-  const path = join(demo.folder, `${frames.length}.png`);
+  const path = join(demo.folder, `${Date.now()}.png`);
   await page.screenshot({ path });
   frames.push({ path, ms: frames.at(-1)?.caption === caption ? 1100 : 2200, caption });
 }
@@ -27,13 +27,15 @@ async function shoot(caption) {
 /** The ring follows the counts within one refresh. */
 const settleAndShoot = (caption) => sleep(1800).then(() => shoot(caption));
 
-/** A few frames of work in progress, for as long as the page shows `text`. */
-async function follow(story, text, caption) {
-  await story.shows('.facts', text);
-  for (let frame = 0; frame < 3 && (await page.locator('.facts').innerText()).includes(text); ++frame) {
+/** Keeps up to `kept` evenly spaced frames of the time during which the page shows `text`. */
+async function follow(text, caption, kept) {
+  const first = frames.length;
+  for (const end = Date.now() + 300_000; Date.now() < end && (await page.locator('.facts').innerText()).includes(text);) {
     await shoot(caption);
-    await sleep(1500);
+    await sleep(1000);
   }
+  const taken = frames.splice(first);
+  frames.push(...taken.filter((_, at) => at % Math.ceil(taken.length / kept) === 0));
 }
 
 try {
@@ -41,12 +43,14 @@ try {
   await story.open();
   await story.collectHints([200, 2000, 30_000]);
   demo.run(['demo', 'start', 'n2', '--dir', join(demo.folder, 'demo')]);
-  await follow(story, 'draining', 'Start n2, and the hints drain');
+  await story.shows('h1', /catching up|fully replicated/);
+  await follow('for n2', 'Start n2, and the hints drain', 5);
   await story.isHealed('n2 has caught up');
   await story.makeStaleCopy();
   await story.readAllReplicas();
   await (await story.stageJoin()).commit();
-  await follow(story, 'n4 is joining', 'A fourth node joins');
+  await story.shows('.facts', 'n4 is joining');
+  await follow('n4 is joining', 'A fourth node joins', 3);
   await story.isHealed('It owns a quarter of the ring');
   execFileSync('img2webp', ['-loop', '0', '-kmax', '0', '-lossy', '-q', '55', ...frames.flatMap(({ path, ms }) => ['-d', `${ms}`, path]), '-o', target]);
 } finally {

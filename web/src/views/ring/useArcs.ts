@@ -1,6 +1,6 @@
 // What every picture of the arcs draws: the replicas, their states and their hints.
 
-import { useMemo } from 'preact/hooks';
+import { useMemo, useRef } from 'preact/hooks';
 import type { ArcFigures, ReplicaState, RingDocument } from '../../api/types';
 import { isDown } from '../../model/availability';
 import { figureOf, type Figure } from '../../model/figures';
@@ -48,7 +48,13 @@ export function useArcs(document: RingDocument, n: number, region?: string, pret
   }, [all, replication?.arcs, down.join()]);
   // Nodes read their disks for this report, so it is requested only while there are hints.
   const figures = useAsked<ArcFigures>(pending?.count ? '/v1/arcs' : null, hints_refresh_ms).data;
-  const hintsFor = useMemo(() => figureOf('hints', placing(0), figures), [placing, figures]);
+  const known = useRef(figures);
+  const hintsFor = useMemo(() => {
+    // A busy node reports late. Its last figures stay, or its hints would seem to be delivered.
+    const last = (name: string) => known.current?.nodes.find(({ node }) => node === name);
+    known.current = figures && { ...figures, nodes: figures.nodes.map((report) => (report.hints ? report : last(report.node) ?? report)) };
+    return figureOf('hints', placing(0), known.current);
+  }, [placing, figures]);
   const hints = useMemo(() => all.map((list, arc) => list.reduce((sum, node) => sum + (hintsFor(arc, node) ?? 0), 0)), [hintsFor]);
   return { ...placement, ...judged, hintsFor, hints };
 }

@@ -59,6 +59,11 @@ std::vector<std::string> troubles_of(const Outage& outage, const sim::Nemesis& n
   return troubles;
 }
 
+template <class... Clients>
+void finish_all(Clients&... clients) {
+  (clients.finish(), ...);
+}
+
 Run first_results(BackupWorkload& backups, SecurityWorkload& security) {
   Run run;
   run.wrong = backups.finish();
@@ -118,12 +123,7 @@ Run simulate(std::uint64_t seed, bool has_dead_member = false) {
   flood.run_beside([&] { work(15s); });
   nemesis.heal();
   if (dead) dead->check_progress();
-  typed.finish();
-  hot.finish();
-  queries.finish();
-  quotas.finish();
-  flood.finish();
-  outage.finish();
+  finish_all(typed, hot, queries, quotas, flood, outage);
   cluster.scheduler().run_for(5s);
   Run run = first_results(backups, security);
   if (run.wrong.empty()) run.wrong = workload.verify();

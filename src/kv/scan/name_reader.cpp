@@ -17,6 +17,45 @@ Failure index_building() {
           "too few replicas have built the index yet: retry, or see ouro index show", true};
 }
 
+/// The pages that the attempts of one read have brought. A replica that is asked the same again
+/// would only add to the load that has made another one fail.
+template <class Plan>
+class ReceivedPages {
+ public:
+  void add(const std::shared_ptr<const Plan>& plan, NodeId node, NamePage page) {
+    entries_.push_back({plan, node, std::move(page)});
+  }
+  /// The part of `plan` that has no pages yet.
+  std::shared_ptr<const Plan> missing(const std::shared_ptr<const Plan>& plan) const {
+    if (entries_.empty()) return plan;
+    auto rest = std::make_shared<Plan>(*plan);
+    for (const Entry& entry : entries_)
+      if (entry.serves(*plan)) rest->shares.erase(entry.node);
+    return rest;
+  }
+  std::vector<NamePage> take(const Plan& plan) {
+    std::vector<NamePage> pages;
+    pages.reserve(entries_.size());
+    for (Entry& entry : entries_)
+      if (entry.serves(plan)) pages.push_back(std::move(entry.page));
+    return pages;
+  }
+
+ private:
+  struct Entry {
+    bool serves(const Plan& other) const {
+      const auto& had = plan->shares.at(node);
+      const auto wanted = other.shares.find(node);
+      return wanted != other.shares.end() && wanted->second.arcs == had.arcs &&
+             wanted->second.full == had.full;
+    }
+    std::shared_ptr<const Plan> plan;
+    NodeId node;
+    NamePage page;
+  };
+  std::vector<Entry> entries_;
+};
+
 }  // namespace
 
 bool NameReader::still_good(const Plan& plan, const cluster::View& view, const Asked& asked) const {
@@ -90,16 +129,17 @@ Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const c
     if (usual) last_ = plan;
   }
   bool unbuilt = false;
+  ReceivedPages<Plan> received;
+  std::optional<Failure> overload;  // also explains later timeouts
   while (true) {
-    auto responses = co_await ask_all(plan, order, deadline, coverage.waits_for_slow());
+    const PlanPointer missing = received.missing(plan);
+    auto responses = co_await ask_all(missing, order, deadline, coverage.waits_for_slow());
     if (responses.aborted == ErrorCode::stale_epoch) co_return cluster_changed_during_scan();
     // A node does not know the order of its names.
     if (responses.aborted) co_return std::optional<ToldNames>();
+    for (auto& [node, page] : responses.pages) received.add(plan, node, std::move(page));
     if (responses.failed.empty()) {
-      std::vector<NamePage> pages;
-      pages.reserve(responses.pages.size());
-      for (auto& [node, page] : responses.pages) pages.push_back(std::move(page));
-      ToldNames names = merge_names(std::move(pages), plan->needed, order.backwards);
+      ToldNames names = merge_names(received.take(*plan), plan->needed, order.backwards);
       names.may_have_missed = plan->may_have_missed;
       co_return std::optional<ToldNames>(std::move(names));
     }
@@ -107,12 +147,13 @@ Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const c
       coverage.failed(node, error);
       unbuilt = unbuilt || (order.index != 0 && error.code == ErrorCode::not_found);
     }
+    if (coverage.overload()) overload = coverage.overload();
     if (with_.loop.clock().now() >= deadline && !coverage.waits_for_slow())
-      co_return too_late(0, plan->needed[order.only_arc.value_or(0)], false);
+      co_return overload.value_or(too_late(0, plan->needed[order.only_arc.value_or(0)], false));
     Outcome<PlanPointer> made = make_plan(view, asked, coverage);
     const auto reachable = [this](NodeId node) { return with_.serves_pages(node); };
     if (!made && coverage.wait_for_slow(reachable)) made = make_plan(view, asked, coverage);
-    if (!made) co_return unbuilt ? index_building() : coverage.overload().value_or(made.error());
+    if (!made) co_return unbuilt ? index_building() : overload.value_or(made.error());
     plan = *made;
   }
 }

@@ -107,7 +107,7 @@ def measure_all(folder: pathlib.Path, options: argparse.Namespace) -> Iterator[t
 
 def print_figures(results: dict[str, Results]) -> None:
     def row(load: Load, figures: Figures) -> list[object]:
-        requests: float = 0 if load.beside else sum(figures.parts)  # the disk does not tell whose reads it serves
+        requests = 0 if load.beside else math.fsum(figures.parts)  # the disk does not tell whose reads it serves
         values = (figures.rate, figures.milliseconds(0.5), figures.milliseconds(0.99),
                   quotient(figures.disk.reads, requests), quotient(figures.disk.read_bytes / 1024, requests))
         return [*map(cell, values), len(figures.failures)]

@@ -3,6 +3,7 @@
 #include "sim/nemesis.hpp"
 #include "tests/node/check_log.hpp"
 #include "tests/node/disk_probe.hpp"
+#include "tests/node/restore_faults.hpp"
 #include "tests/node/sim_transport.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/seeds.hpp"
@@ -198,15 +199,13 @@ TEST_CASE("a replica that lacks a write without a hint is behind until it has it
   REQUIRE(at.becomes("down"));
   SECTION("it was down") { REQUIRE(at.ask("PUT", "/v1/kv/e/k", "v").status / 100 == 2); }
   SECTION("its disk was rolled back") {
-    const NodeId snapshot = at.cluster.add_machine();
-    at.cluster.copy_disk(n3, snapshot);
+    RestoreFaults faults(at.cluster, 1);
     at.cluster.start(n3);
     REQUIRE(at.becomes("full"));
+    faults.take_snapshot(n3);
     REQUIRE(at.ask("PUT", "/v1/kv/e/k?pw=3", "v").status / 100 == 2);
     at.pass(3s);
-    at.cluster.kill(n3);
-    at.cluster.wipe(n3, true);
-    at.cluster.copy_disk(snapshot, n3);
+    faults.roll_back(n3);
   }
   at.pass(5s);
   at.cluster.start(n3);
@@ -222,6 +221,38 @@ TEST_CASE("a replica that lacks a write without a hint is behind until it has it
   at.control_repairs("resume");
   CHECK(at.becomes("full"));
   CHECK(at.is_on_all_replicas("k"));
+}
+
+TEST_CASE("hints that drain have a time left", "[verdict]") {
+  Observed at(1);
+  at.cluster.kill(n3);
+  REQUIRE(at.becomes("down"));
+  for (int key = 0; key < 400; ++key)
+    at.ask("PUT", "/v1/kv/e/" + std::to_string(key), std::string(16'000, 'v'));
+  at.pass(2s);
+  const json::json_pointer time_left("/hints/targets/n3/remaining_seconds");
+  CHECK_FALSE(at.overview().contains(time_left));
+  at.cluster.network().set_quality({.bytes_per_second = 1'000'000});
+  at.cluster.start(n3);
+  REQUIRE(at.cluster.wait(20s, [&] { return at.overview().contains(time_left); }));
+  CHECK(at.state() != "full");
+  CHECK(at.becomes("full"));
+}
+
+TEST_CASE("a running join is named, with its progress", "[verdict]") {
+  Observed at(1);
+  at.cluster.add();
+  REQUIRE(at.cluster.wait(30s, [&] { return at.cluster.serving().size() == 4; }));
+  at.pass(3s);
+  const auto plan = at.cluster.plan(n1, 5s);
+  REQUIRE(plan);
+  REQUIRE(at.cluster.commit(n1, plan->hash, 5s));
+  const json seen = at.overview();
+  CHECK(seen["transfers"]["change"] == "n4 is joining");
+  CHECK(seen["transfers"]["total_arcs"] > 0);
+  CHECK(seen["replication"]["state"] == "moving");
+  CHECK(at.becomes("full"));
+  CHECK_FALSE(at.overview()["transfers"].contains("change"));
 }
 
 TEST_CASE("a single node is not fully replicated", "[verdict]") {

@@ -382,7 +382,8 @@ class HttpCluster final : public Cluster {
       request.cancelled = nullptr;
     const bool follows = target.starts_with("/v1/backup/changes/");
     if (follows) request.timeout = changes_request_timeout;
-    request.headers.emplace_back(backup_format_header, std::to_string(backup_format_max));
+    if (target.starts_with("/v1/backup"))
+      request.headers.emplace_back(backup_format_header, std::to_string(backup_format_max));
     if (!body.empty()) request.headers.emplace_back("Content-Type", content_type);
     Result<client::Answer> answer = sender_(request);
     if (!answer && interrupted_()) return interruption();

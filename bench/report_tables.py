@@ -1,5 +1,5 @@
 """Formats the results of bench/report as Markdown."""
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
 import report_ycsb
@@ -117,7 +117,7 @@ TABLES: dict[str, Callable[[Result], str]] = {
 
 
 class Comparison(NamedTuple):
-    """Ouro beside a peer. The README's table has the first `shown` workloads, and its text all that are slower."""
+    """Ouro beside a peer. The README's table has the first `shown` workloads, and all that are slower."""
     title: str
     section: str
     peer: str
@@ -130,46 +130,52 @@ class Comparison(NamedTuple):
     def speeds(self, result: Result) -> list[tuple[str, float]]:
         def speed(name: str) -> float:
             own, peer = (result.median(f"{each}/{name}{self.figure}") for each in (self.own, self.peer))
-            return round(peer / own if self.is_cost else own / peer, 2)
-        return [(title, speed(name)) for name, title in self.workloads.items()]
+            return peer / own if self.is_cost else own / peer
+        return [(title, speed(name)) for name, title in self.workloads.items()
+                if all(f"{each}/{name}{self.figure}" in result.samples for each in (self.own, self.peer))]
+
+    def measure(self) -> str:
+        return "Speed" if self.workloads is FAILOVER else "Work per CPU second" if self.is_cost else "Throughput"
 
 
 RATE = "/ops_per_s"
 FAILOVER = {"failover": "failover"}
+YCSB = {letter: letter.upper() for letter in "abcdef"}
 COMPARISONS = (
-    Comparison("Eventual buckets with TLS and tokens", "production", "etcd", REQUESTS, 2, RATE),
-    Comparison("Counters and sets", "types", "MongoDB", UPDATES, 2, is_cost=True),
+    Comparison("YCSB, eventual buckets", "ycsb", "mongodb_16x", YCSB, 6, "/cpu_us", True, "eventual"),
+    Comparison("YCSB, plain eventual values", "ycsb", "mongodb_16x", YCSB, 0, "/cpu_us", True, "plain"),
+    Comparison("YCSB, strong buckets", "ycsb", "mongodb_16x", YCSB, 6, "/cpu_us", True, "strong"),
+    Comparison("Eventual buckets with TLS and tokens", "production", "etcd", REQUESTS, 0, RATE),
+    Comparison("Counters and sets", "types", "MongoDB", UPDATES, 0, is_cost=True),
     Comparison("Strong buckets", "strong", "etcd", STRONG_WORKLOADS, 4, RATE),
     Comparison("Strong buckets of 8 shards", "strong", "etcd", STRONG_WORKLOADS, 0, RATE, own="sharded"),
     Comparison("Strong buckets", "strong", "etcd", FAILOVER, 0, "/seconds", True),
     Comparison("Strong buckets of 8 shards", "strong", "etcd", FAILOVER, 0, "/seconds", True, "sharded"),
     Comparison("Indexes, one node", "indexes", "MongoDB", INDEX_WORKLOADS, 2, is_cost=True),
-    Comparison("DynamoDB API, one node", "dynamodb", "dynalite", ITEM_REQUESTS, 2, is_cost=True),
+    Comparison("DynamoDB API, one node", "dynamodb", "dynalite", ITEM_REQUESTS, 0, is_cost=True),
     Comparison("Storage engine", "engine", "RocksDB", ENGINE_WORKLOADS, 2),
     Comparison("Storage engine", "engine", "LevelDB", ENGINE_WORKLOADS, 0),
 )
 
 
-def speeds_text(speeds: Iterable[tuple[str, float]]) -> str:
-    return ", ".join(f"{title} {speed:.{2 if speed < 1 else 1}f}×" for title, speed in speeds)
-
-
 def summary(results: Mapping[str, Result]) -> str:
     rows = []
-    slower: dict[str, list[tuple[str, float]]] = {}
     for each in COMPARISONS:
         result = results.get(each.section)
-        speeds = each.speeds(result) if result else []
-        text = speeds_text(speeds[:each.shown]) or "Not measured"
-        for server in (each.own, each.peer):
+        figures = []
+        for at, (title, speed) in enumerate(each.speeds(result) if result else []):
+            if round(speed, 2) < 1:
+                figures.append(f"**{title} {speed:.2f}×**")
+            elif at < each.shown:
+                figures.append(f"{title} {speed:.1f}×")
+        peer = report_ycsb.PEERS.get(each.peer, each.peer)
+        text = ", ".join(figures) or "Not measured"
+        for server, name in ((each.own, "Ouro"), (each.peer, "the peer")):
             if result and (failed := result.failures(server)):
-                text += f"; {failed:,} requests to {server} failed"
-        if each.shown:
-            rows.append([each.title, each.peer, "Work per CPU second" if each.is_cost else "Throughput", text])
-        slower.setdefault(f"{each.title}, beside {each.peer}", []).extend(pair for pair in speeds if pair[1] < 1)
-    losses = "".join(f"\n- {title}: {speeds_text(speeds)}." for title, speeds in slower.items() if speeds)
-    return (table(["Ouro", "Peer", "Measure", "Relative to the peer"], rows)
-            + (losses and f"\n\nOuro is slower at these:\n{losses}"))
+                text += f"; {failed:,} requests to {name} failed"
+        if figures or each.shown:
+            rows.append([each.title, peer, each.measure(), text])
+    return table(["Ouro", "Peer", "Measure", "Relative to the peer"], rows)
 
 
 def provenance(results: Mapping[str, Result]) -> str:
@@ -186,5 +192,4 @@ def blocks(results: Mapping[str, Result]) -> dict[str, str]:
     """The text for each pair of markers."""
     short = {name: result for name, result in results.items() if name != "ycsb"}
     return {"run": provenance(short), "summary": summary(results),
-            "ycsb-summary": report_ycsb.summary(results["ycsb"]) if "ycsb" in results else "YCSB is not measured.",
             **{name: f"{TABLES[name](result)}\n\n{result.setup}" for name, result in results.items()}}

@@ -210,6 +210,8 @@ class KeyTable(ClusterTest):
         for path in "/v1/kv/value", "/v1/ring":
             for name in "Ouro-TTL", "Ouro-Context", "Ouro-Type", "Ouro-Lease", "Ouro-Retry":
                 self.assertIn(name, self.ask("GET", path, headers={name: "1"}).headers["ouro-warning"])
+        repeated = self.ask("DELETE", "/v1/leases/strong/1", headers={"Ouro-Retry": "1"})
+        self.assertNotIn("ouro-warning", repeated.headers)
         self.assertIn("Ouro-Lease", warning("get", lease="1"))
         self.assertIn("ouro-x", self.ask("GET", "/v1/kv/value", headers={"ouro-x": "1"}).headers["ouro-warning"])
         results = self.batch(*({"op": "delete", "bucket": "value", "key": f"k{v}", "value": v} for v in ("", "v")))

@@ -108,7 +108,7 @@ bool reads_own_header(const Route& route, std::string_view name) {
   if (route.traffic == RouteTraffic::key || (writes && route.path == "/v1/kv/{bucket}"))
     return is("Ouro-Context") || is("Ouro-TTL") || is("Ouro-Type") ||
            (writes && (is("Ouro-Retry") || is("Ouro-Lease") || is("Ouro-Meta-*")));
-  if (is("Ouro-Retry")) return route_takes(route, "Idempotency-Key");
+  if (is("Ouro-Retry")) return writes;  // the client libraries mark every repeated write
   return is(backup_format_header) && route.path.starts_with("/v1/backup");
 }
 

@@ -40,6 +40,20 @@ it.each([[4, 'draining, about 9 s left'], [undefined, 'the oldest has waited 30 
   expect(texts('.facts li')).toEqual([`2 hints for n2 and n3 (10 bytes): ${text}`]);
 });
 
+it.each(['behind', 'rebuilding', 'down', 'unavailable'] as const)('the ring of current arcs names a strong bucket that is %s', (state) => {
+  const { arcs } = overviewOf(inventedRing(3, 64)).replication!;
+  const bank = { ...arcs, state, sentence: 'Any words.' };
+  showRing(3, {}, { replication: { state, sentence: '', arcs, shards: { audit: arcs, bank } } });
+  expect(texts('.facts li')).toEqual(['Bucket bank: Any words.']);
+});
+
+it.each([[false, 'No pending hints'], [true, 'No hints on the nodes that respond']])('a node without a report may have hints (%s)', (stale, text) => {
+  const { nodes } = overviewOf(inventedRing(3, 64));
+  nodes[1].stale = stale;
+  showRing(3, {}, { nodes, hints: { count: 0, bytes: 0, oldest_seconds: 0, targets: {} } });
+  expect(texts('.facts li')).toEqual([text]);
+});
+
 it.each([13, 50])('%i nodes without zones have a named row each', (nodes) => {
   showRing(nodes);
   expect(texts('.row-names li')).toEqual(ring.value!.nodes.map(({ name }) => name));

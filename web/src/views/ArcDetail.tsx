@@ -21,7 +21,7 @@ interface Props {
 }
 
 export const stateWords: Record<ArcState, { mood: Mood; word: string; meaning: string }> = {
-  full: { mood: 'good', word: 'healthy', meaning: 'All replicas are up.' },
+  full: { mood: 'good', word: 'all up', meaning: 'All replicas are up.' },
   quorum: { mood: 'warning', word: 'quorum', meaning: 'A replica is down or lacks writes. Reads and writes succeed.' },
   unavailable: { mood: 'bad', word: 'no quorum', meaning: 'Too few replicas can serve. Quorum requests fail; sloppy writes go to fallback nodes.' },
 };

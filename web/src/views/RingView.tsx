@@ -12,17 +12,17 @@ import { inRegion, ownRegion, regionsWithOwners } from '../model/regions';
 import { drawnStates, replicaClass } from '../model/replication';
 import { choose, ringOf, tokens, turn, walk, type Ring as Model } from '../model/ring';
 import { useAsked } from '../parts/asked';
-import { Select, Sign, Switch } from '../parts/basic';
+import { Select, Switch } from '../parts/basic';
 import { exportPicture } from '../ring/export';
 import { Matrix } from '../ring/Matrix';
 import { Ring } from '../ring/Ring';
-import { adjust, href, place } from '../router';
+import { adjust, place } from '../router';
 import { overview, ring } from '../state';
 import { ArcDetail } from './ArcDetail';
 import { ArcTable } from './ArcTable';
 import { FailureLens } from './FailureLens';
 import { useLocated, LocatedKey, type KeyLocation } from './Locate';
-import { Center, Headline } from './ring/Availability';
+import { Center, Headline, WorstShards } from './ring/Availability';
 import { Legend } from './ring/Legend';
 import { RepairProgress } from './ring/RepairProgress';
 import { ShardRing } from './ring/ShardRing';
@@ -44,12 +44,6 @@ function successors(model: Model, arc: number, n: number, fallbacks: string[]): 
   const order = walk(model, arc);
   const met = new Set([...choose(order, model.zones, n), ...order.filter(({ node }) => fallbacks.includes(model.nodes[node]))]);
   return [...met].map(({ node, steps }) => ({ name: model.nodes[node], steps }));
-}
-
-/** The headline covers only arcs, and must not hide the outage of a strong bucket. */
-function UnavailableShards() {
-  const [first, ...more] = Object.entries(overview.value?.replication?.shards ?? {}).filter(([, { state }]) => state === 'unavailable').map(([bucket]) => bucket);
-  return first ? <li><Sign mood="bad">Unavailable shards in <a href={href('ring', { bucket: first })}>{first}</a>{more.length > 0 && ` and ${more.length} more`}</Sign></li> : null;
 }
 
 function Whole({ document, region, regions, located, tools }: { document: RingDocument; region?: string; regions: string[]; located: KeyLocation; tools: ComponentChildren }) {
@@ -108,7 +102,7 @@ function Whole({ document, region, regions, located, tools }: { document: RingDo
   return (
     <div class="ring-view">
       <Headline verdict={overview.value?.replication?.arcs}>
-        <RepairProgress overview={overview.value}><UnavailableShards /></RepairProgress>
+        <RepairProgress overview={overview.value}><WorstShards replication={overview.value?.replication} /></RepairProgress>
       </Headline>
       <div class="tools">
         {tools}

@@ -1,17 +1,27 @@
 // The headline above a ring, and the figure in its center.
 
 import type { ComponentChildren, JSX } from 'preact';
-import type { ReplicaState, Verdict } from '../../api/types';
+import type { Overview, ReplicaState, Verdict } from '../../api/types';
 import type { Partition } from '../../model/availability';
 import { count, plural } from '../../model/format';
 import type { Tally } from '../../model/ring';
 import { Sign, type Mood } from '../../parts/basic';
+import { href } from '../../router';
 
 const moods: Record<Verdict['state'] | ReplicaState, Mood> = {
   full: 'good', current: 'good', few_replicas: 'info', moving: 'info', unknown: 'info', behind: 'warning', rebuilding: 'warning', down: 'warning', unavailable: 'bad',
 };
 
 export const ReplicaSign = ({ state }: { state: ReplicaState }): JSX.Element => <Sign mood={state === 'down' ? 'bad' : moods[state]}>{state}</Sign>;
+
+/** The headline of the arcs must not hide a strong bucket that is unavailable, or in a worse state than they are. */
+export function WorstShards({ replication }: Pick<Overview, 'replication'>): JSX.Element | null {
+  if (!replication || (replication.state === replication.arcs.state && replication.state !== 'unavailable')) return null;
+  const [first, ...more] = Object.entries(replication.shards).filter(([, { state }]) => state === replication.state);
+  if (!first) return null;
+  const [bucket, { state, sentence }] = first;
+  return <li><Sign mood={moods[state]}>Bucket <a href={href('ring', { bucket })}>{bucket}</a>: {sentence}{more.length > 0 && ` The same state applies to ${plural(more.length, 'more bucket')}.`}</Sign></li>;
+}
 
 /** The server's verdict, in its words. Simulated failures do not change it. */
 export function Headline({ verdict, children }: { verdict?: Verdict; children?: ComponentChildren }): JSX.Element {

@@ -32,11 +32,12 @@ function Change({ transfers }: { transfers: NonNullable<Overview['transfers']> }
 
 /** `children` are further list items. */
 export function RepairProgress({ overview, children }: { overview: Overview | null; children?: ComponentChildren }): JSX.Element {
-  const { hints, read_repairs: repairs, transfers } = overview ?? {};
+  const { hints, read_repairs: repairs, transfers, nodes = [] } = overview ?? {};
+  const none = nodes.some(({ stale }) => stale) ? 'No hints on the nodes that respond' : 'No pending hints';
   return (
     <ul class="facts" aria-label="Replication">
       {transfers && (transfers.change || transfers.arcs > 0) && <Change transfers={transfers} />}
-      {hints && <li>{hints.count ? <PendingHints hints={hints} /> : 'No pending hints'}</li>}
+      {hints && <li>{hints.count ? <PendingHints hints={hints} /> : none}</li>}
       {repairs !== undefined && <li title="Since the nodes started">{plural(repairs, 'read repair')}</li>}
       {children}
     </ul>

@@ -122,6 +122,16 @@ class Warnings(ClusterTest):
         self.assertEqual((done.returncode, lines[100:]), (0, ["ouro: further warnings are not shown"]), lines[-5:])
         self.assertIn("%s.?1", lines[1])
 
+    def test_a_log_handler_that_raises_does_not_fail_a_write(self):
+        send(self.node, "PUT", "/v1/buckets/team", {"type": "document"})
+        program = ("import logging, ouro\nhandler = logging.Handler()\n"
+                   "handler.emit = lambda record: '$set' in record.getMessage() and (print('warned'), 1 / 0)\n"
+                   "logging.root.addHandler(handler)\n"
+                   f"ouro.Client('{self.node.host}:{self.node.port}').bucket('team').patch('ann', {{'$set': 1}})")
+        done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True,
+                              timeout=120, env={**os.environ, "PYTHONPATH": str(PYTHON_CLIENT)})
+        self.assertEqual((done.returncode, done.stdout), (0, "warned\n"), done.stderr)
+
     def test_put_warns_of_invalid_json_only_where_json_was_meant(self):
         file = pathlib.Path(self.temporary, "list.json")
         file.write_text("[1,]")

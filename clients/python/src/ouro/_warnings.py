@@ -1,5 +1,6 @@
 """Passes on the warnings of nodes. They are logged, because `warnings.warn` can raise after a write was applied."""
 import logging
+from contextlib import suppress
 from urllib.parse import unquote
 
 from ._runtime import logger
@@ -18,7 +19,8 @@ def report_warning(header: str) -> None:
     _seen.add(text)
     if len(_seen) > COUNT_MAX:
         text = "further warnings are not shown"
-    logger.warning("%s", text)
+    with suppress(Exception):  # the request was executed, so a handler that raises must not make it look failed
+        logger.warning("%s", text)
     # The library's own NullHandler keeps the logging module from using its last resort.
     unconfigured = len(logger.handlers) == 1 and logger.propagate and not logging.root.handlers
     if unconfigured and logging.lastResort and logger.isEnabledFor(logging.WARNING):

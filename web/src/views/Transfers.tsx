@@ -136,7 +136,7 @@ function Waiting() {
           label="Pending hints"
           rows={rows.filter((row) => row.hints > 0)}
           id={(row) => `${row.holder} ${row.node}`}
-          empty="No pending hints."
+          empty={data.nodes.every(({ targets }) => targets) ? 'No pending hints.' : 'No hints on the nodes that respond.'}
           columns={[
             { name: 'Target', by: (row) => row.node, cell: (row) => row.node },
             { name: 'Stored on', by: (row) => row.holder, cell: (row) => row.holder },

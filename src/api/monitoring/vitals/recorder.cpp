@@ -47,7 +47,7 @@ MemberFindings own_findings(const Instruments& instruments, const HintsOwed& hin
   constexpr double hint_overdue_seconds = 5;
   MemberFindings findings{.arcs = instruments.arc_findings(now)};
   for (const auto& [name, target] : hints.targets)
-    if (target.count > 0 && target.oldest_seconds >= hint_overdue_seconds)
+    if (target.count > 0 && (hints.paused || target.oldest_seconds >= hint_overdue_seconds))
       findings.overdue_hints.insert(name);
   const std::shared_ptr<const cluster::View> view = instruments.metadata.view();
   const strong::Report report = instruments.shards();

@@ -137,6 +137,7 @@ Task<void> LoopQueue::turn(WorkStage stage) {
 }
 
 bool LoopQueue::is_shared() const { return state_->shared && state_->options.fair; }
+// NOLINTNEXTLINE(readability-container-size-empty): empty() covers all classes.
 bool LoopQueue::has_backlog() const { return state_->steps.size(current_work_class) > 0; }
 Duration LoopQueue::take_longest_wait() { return std::exchange(state_->longest_wait, {}); }
 WorkTracker& LoopQueue::tracker() { return state_->tracker; }

@@ -61,7 +61,9 @@ class DiskUsageTest(unittest.TestCase):
         self.ouro("node", "compact")
         stored, written = self.table_bytes(), self.bytes_written()
         self.add_node()
-        wait_until(lambda: self.table_bytes() < stored * 0.53, SECONDS, "all eight arcs leave the disk")
+        kept = self.node.ask("GET", "/v1/ring").json()["owners"].count("n1")
+        self.assertAlmostEqual(kept, 8, delta=1)  # the planner's tolerance
+        wait_until(lambda: self.table_bytes() < stored * (kept / 16 + 0.03), SECONDS, "all moved arcs leave the disk")
         self.assertLess(self.bytes_written() - written, stored)
 
     def bytes_read_by_scrub(self, kind: str) -> int:

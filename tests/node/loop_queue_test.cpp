@@ -69,7 +69,8 @@ TEST_CASE("no write that began before a lock is acknowledged after the drain", "
     sim::SimWorld& own = world.machine(origin).world();
     auto draining =
         world.node(origin).strong_admin(0).drain(locked->epoch, own.loop(0).clock().now() + 5s);
-    CHECK(sim::run(world.scheduler(), own.life(), std::move(draining), 10s).value().size() == 3);
+    const auto drained = sim::run(world.scheduler(), own.life(), std::move(draining), 10s);
+    CHECK(drained.value().size() == 3);
     CHECK(succeeded(write));
   }
 }

@@ -174,7 +174,8 @@ TEST_CASE("the verdict agrees with the replicas and the requests under random fa
   if (seeds.is_replay()) std::cout << checks.summary();
   CHECK(checks.of(full_check) > 0);
   if (seeds.suffice_for("verdict: every state occurs", 40))
-    CHECK(checks.missing({available_check, "behind", "down", "unknown", "unavailable"}) == "");
+    CHECK_THAT(checks.missing({available_check, "behind", "down", "unknown", "unavailable"}),
+               Catch::Equals(""));
 }
 
 TEST_CASE("a busy healthy cluster stays fully replicated", "[verdict]") {

@@ -52,6 +52,7 @@ class Model {
     const auto [of, item] = queue_.pop();
     if (item.second != popped_[{of, item.first}]++) FAIL("an item was overtaken");
     for (const WorkClass other : classes)
+      // NOLINTNEXTLINE(readability-container-size-empty): empty() covers all classes.
       if (queue_.size(other) > 0 && used_[of] - used_[other] > credit + 2 * cost_max)
         FAIL("a class got more than its share");
     const auto cost = static_cast<std::int64_t>(random_.below(of == light ? 10 : cost_max));

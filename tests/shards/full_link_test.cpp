@@ -75,7 +75,8 @@ struct Stage : ShardCluster {
       CHECK(wait(other, service(other).execute(target(other), small)).has_value());
     }
     CHECK(counters().terms == terms);
-    return static_cast<double>(written) / link_rate / ((sim.scheduler().now() - began) / 1.0s);
+    const std::chrono::duration<double> taken = sim.scheduler().now() - began;
+    return static_cast<double>(written) / link_rate / taken.count();
   }
 
   NodeId first{}, other{};  // the leader of shard 0, and a follower

@@ -67,7 +67,7 @@ Task<HttpResponse> truncate_bucket(Call call) {
   cluster::CommandBody command = cluster::TruncateBucket{call.name.bucket};
   std::vector<std::string> risks = risks_of(call.services, command);
   const auto unknown = co_await unknown_bucket_warning(call, call.services.clock.now() + 1s);
-  if (unknown) risks.push_back(*unknown);
+  if (unknown && risks.empty()) risks.push_back(*unknown);  // absent nodes may have keys
   if (auto response = warnings_response(call, risks)) co_return *std::move(response);
   const WriteStop stop = co_await stop_writes(call, command);
   const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));

@@ -28,7 +28,7 @@ struct LeaderCalls::Call {
   SharedBytes request{};
   WorkClass work_class = WorkClass::none;
   Instant deadline{};
-  std::unique_ptr<Timer> timer{};  // null once nobody waits
+  std::unique_ptr<Timer> timer{};  // null after the wait has ended
   std::optional<Instant> started{};
   RequestClass kind = RequestClass::other;
   WorkTracker::Token writing{};

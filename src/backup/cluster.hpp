@@ -38,6 +38,9 @@ struct LastRestore {
   WallTime time = 0;
 };
 
+/// As many as a cluster accepts in a report.
+constexpr std::size_t followed_buckets_max = 1000;
+
 /// What the follower has last reported of a bucket.
 struct ReportedBucket {
   std::uint64_t generation = 0;
@@ -66,6 +69,7 @@ struct ClusterInfo {
   RecordedBackups backups{};
   std::map<std::string, ReportedBucket> followed{};  ///< Empty before release 0.7.0.
   bool awaits_follower = false;  ///< Writes are stopped until the follower has saved them.
+  bool has_follower = false;     ///< One has reported, and `followed` has all its buckets.
 
   /// False if the two are known to describe different clusters.
   bool may_be(const ClusterInfo& other) const {

@@ -125,7 +125,7 @@ class HttpCluster final : public Cluster {
                                         last->at("epoch"), last->at("time_us")};
       if (const auto last = json.find("last_backup"); last != json.end())
         info.backups = RecordedBackups{last->at("id"), last->at("destination")};
-      if (const auto follower = json.find("follower"); follower != json.end())
+      if (const auto follower = json.find("follower"); follower != json.end()) {
         for (const nlohmann::json& bucket : follower->at("buckets")) {
           if (bucket.contains("generation"))
             info.followed[bucket.at("name")] = {bucket.at("generation"),
@@ -133,6 +133,8 @@ class HttpCluster final : public Cluster {
           if (bucket.contains("earliest"))
             info.backups.follower_destination = follower->at("destination");
         }
+        info.has_follower = info.followed.size() == follower->at("buckets").size();
+      }
       info.awaits_follower = json.value("awaits_follower", false);
       return info;
     });

@@ -137,6 +137,25 @@ TEST_CASE("a follower notices a missing object at its start or later, and takes 
   }
 }
 
+TEST_CASE("a follower takes one new base after a corrupt object, whose repair restores its times") {
+  FollowWorld world(GENERATE(true, false));
+  world.live.change("key1", "second");
+  world.step();
+  const std::string name = world.store.names("log/").back();
+  const WallTime time = world.step();
+  world.store.objects[name].bytes[20] ^= 1;
+  for (int run = 0; run < 2; ++run) {
+    world.restart();
+    for (int i = 0; i < 3; ++i) world.step();
+    CHECK(world.store.names("manifests/").size() == 2);
+  }
+  for (const std::string& text : {name, "restorable from " + rfc3339(world.ranges().back().from)})
+    CHECK(world.environment.notices.find(text) != std::string::npos);
+  CHECK(world.restored(latest_time) == world.live.contents());
+  world.store.objects[name].bytes[20] ^= 1;
+  CHECK(world.restored(time) == world.past[time]);
+}
+
 TEST_CASE("a follower that writes many objects does not list its log more often") {
   int listings = 0;
   FollowWorld world;

@@ -25,6 +25,7 @@ struct FollowedCluster final : MemoryCluster {
   Result<ClusterInfo> info() override {
     Result<ClusterInfo> found = MemoryCluster::info();
     if (found) found->history_buckets = {"b"};
+    if (found) found->has_follower = shows_report;
     for (const FollowedRange& range : followed)
       if (found && shows_report)
         found->followed[range.bucket.name] = {range.bucket.generation,

@@ -244,6 +244,70 @@ TEST_CASE("verify and list show a partial base that has lost its whole backup") 
   CHECK_FALSE(is_restorable(*list_backups(repository), 0));
 }
 
+TEST_CASE("a dropped bucket of a later partial base is left out with advice that restores it") {
+  World world;
+  const WallTime before = world.settle();
+  world.deploy("drafts");
+  world.settle();
+  world.live.fill("drafts", 50, "logged");
+  world.settle();
+  REQUIRE(world.live.drop("drafts", false).has_value());
+  const WallTime after = world.settle();
+  REQUIRE(world.run(World::recipe("", before), true).has_value());
+  CHECK_FALSE(world.said("drafts"));
+  REQUIRE(world.run(World::recipe("", after), true).has_value());
+  CHECK(world.said("out: drafts; restore them with --bucket and --at the end"));
+  REQUIRE(world.run(World::recipe("", latest_time), true).has_value());
+  CHECK(world.said("out: drafts; restore them with --bucket and --at latest"));
+  CHECK(world.said("out: photos; restore them with --bucket and without --at"));
+  CHECK(world.run(World::recipe("drafts", latest_time))->keys == 50);
+}
+
+TEST_CASE("verify fails for a log without its only base, and warns of a base without its log") {
+  World world;
+  world.nightly();
+  world.settle();
+  const auto problems = [&world](bool all) {
+    Repository repository = world.repository();
+    const auto catalog = list_backups(repository);
+    std::vector<Summary> backups;
+    for (const CatalogEntry& entry : *catalog) backups.push_back(entry.summary);
+    return verify_logs(repository, backups, 1, all)->problems.size();
+  };
+  CHECK(problems(true) == 0);
+  CHECK_FALSE(world.said("warning"));
+  SECTION("no base") {
+    world.store.objects.erase(manifest_name(world.ids().back()));
+    CHECK(problems(true) == 1);
+    CHECK(problems(false) == 0);
+  }
+  SECTION("no log") {
+    for (const std::string& name : world.store.names("log/")) world.store.objects.erase(name);
+    CHECK(problems(true) == 0);
+    CHECK(world.said(world.ids().back() + " is missing"));
+  }
+}
+
+TEST_CASE("a partial base does not hide what the whole one has missed") {
+  World world;
+  world.settle();
+  const std::string name = manifest_name(world.ids().back());
+  Manifest whole = *world.repository().read_manifest(name);
+  whole.summary.missed = {"n3"};
+  whole.summary.missed_regions = {"west"};
+  world.store.objects[name].bytes = seal_manifest(whole, nullptr, world.environment);
+  world.live.truncate("carts");
+  world.settle();
+  Repository repository = world.repository();
+  for (const Summary& summary : {world.restore(World::recipe("", latest_time))->backup,
+                                 with_missed_of_parts(*list_backups(repository)).back().summary}) {
+    CHECK(summary.is_partial_base());
+    CHECK(summary.missed == whole.summary.missed);
+    CHECK(summary.missed_regions == whole.summary.missed_regions);
+  }
+  CHECK(world.restore(World::recipe("carts", latest_time))->backup.missed.empty());
+}
+
 TEST_CASE("a failed restore of missing keys does not count as the return of a lost bucket") {
   World world;
   world.settle();

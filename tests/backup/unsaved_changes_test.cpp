@@ -37,6 +37,23 @@ TEST_CASE("a rollback that could not be undone unlocks the bucket and names an o
   SECTION("a change is not logged") { world.live.change("unsaved", "v"); }
   SECTION("the history is trimmed") { world.live.trimmed = world.live.history.size() + 1; }
   SECTION("the generation has no base") { ++world.live.buckets["b"].generation; }
+  SECTION("the follower has never reported the bucket") {
+    world.live.followed.clear();
+    world.live.change("unsaved", "v");
+  }
+  SECTION("a log object is corrupt") {
+    const std::string name = world.store.names("log/").back();
+    world.step();
+    world.store.objects[name].bytes[20] ^= 1;
+    SECTION("and the follower is down") {}
+    SECTION("and the follower keeps reporting") {
+      world.environment.fault = [&world](const std::string& step) {
+        if (!world.live.locks.empty() && step == "info")
+          world.live.followed.at(0).latest = world.environment.true_time();
+        return Status();
+      };
+    }
+  }
   const std::string before = world.live.contents();
   const Result<RestoreReport> stopped = world.roll_back();
   REQUIRE(!stopped);

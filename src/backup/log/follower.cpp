@@ -17,13 +17,11 @@
 namespace ouro::backup {
 namespace {
 
-/// As many as a cluster accepts in a report.
-constexpr std::size_t followed_buckets_max = 1000;
 /// Each report is a change of the cluster's metadata.
 constexpr Duration follower_report_interval = std::chrono::minutes(1);
 /// The whole log is listed once in so many intervals, to notice missing objects.
 constexpr int intervals_per_log_check = 360;
-/// So many objects are reread in an interval, to notice replaced ones.
+/// So many objects are reread in an interval, to notice corrupt and replaced ones.
 constexpr int chain_checks_per_interval = 4;
 /// How long a base and the log before it must be missing until they count as pruned.
 constexpr Duration pruned_base_grace = std::chrono::hours(1);
@@ -136,6 +134,11 @@ Status Follower::check_chain() {
     if (!object && !is_unusable(object.error())) return object.error();
     const Sha256Digest expected =
         std::exchange(expected_hash_, object ? object->predecessor : Sha256Digest{});
+    if (!object && is_damage(object.error())) {
+      if (Status locked = repository_.lock().confirm(); !locked) return locked;
+      environment_.notify("warning: " + object.error().message + "; a new base backup is needed");
+      (object.error().code == ErrorCode::not_found ? missing_ : corrupt_) = unchecked_;
+    }
     if (!object || expected == Sha256Digest{} || expected == object->hash) continue;
     if (Status locked = repository_.lock().confirm(); !locked) return locked;
     environment_.notify("warning: two runs wrote different logs, so the times from " +
@@ -156,8 +159,10 @@ bool Follower::is_needed(std::uint64_t sequence) const {
 }
 
 bool Follower::is_intact(const LogInterval& interval) const {
-  const bool has_gap = interval.first <= missing_ && (interval.open || missing_ <= interval.last);
-  return !has_gap && examined_.contains(interval.base);
+  const auto needs = [&interval](std::uint64_t sequence) {
+    return interval.first <= sequence && (interval.open || sequence <= interval.last);
+  };
+  return !needs(missing_) && !needs(corrupt_) && examined_.contains(interval.base);
 }
 
 // The others stay open in the log too, so they lose no time if the missing object returns.
@@ -393,8 +398,9 @@ void Follower::accept(const std::string& name, const Reading& reading) {
     add_interval(log, std::move(base));
   }
   if (append_page(log, reading.page, next_.sequence)) {
-    environment_.notify(fmt::format("bucket {} is restorable from {}", name,
-                                    rfc3339(restorable_ranges(log.intervals).back().from)));
+    if (const auto times = restorable_ranges(growing_intervals(log)); !times.empty())
+      environment_.notify(
+          fmt::format("bucket {} is restorable from {}", name, rfc3339(times.back().from)));
     urgent_ = true;
   }
   buffered_ += reading.page.changes.size();

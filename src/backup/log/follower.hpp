@@ -71,7 +71,7 @@ class Follower {
   };
 
   void note_buckets();
-  /// Whether its base and its log objects were there at the last check.
+  /// Whether its base and its log objects were usable at the last check.
   bool is_intact(const LogInterval& interval) const;
   std::vector<LogInterval> growing_intervals(const BucketLog& log) const;
   WallTime unrestorable_since(const BucketLog& log) const;
@@ -101,6 +101,7 @@ class Follower {
   std::set<std::string> examined_;             // the backups at the destination
   std::map<std::string, Duration> pruned_at_;  // when each base first appeared to be pruned
   std::uint64_t missing_ = 0;                  // the newest object that the log lacks
+  std::uint64_t corrupt_ = 0;                  // the newest that check_chain() found corrupt
   std::uint64_t first_ = 0;                    // the first object of this follower
   std::uint64_t next_pass_ = 0;                // the object at which check_chain() starts again
   std::uint64_t unchecked_ = 0;                // the object that it reads next

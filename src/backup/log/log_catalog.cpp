@@ -18,15 +18,8 @@ namespace {
 /// Reading ahead hides the latency of small objects. Large ones would only take more memory.
 constexpr std::size_t log_read_ahead_bytes = std::size_t{8} << 20;
 constexpr Sha256Digest no_predecessor{};
-/// A listing checks only the end of a log, because the whole can take hours to read.
-constexpr std::size_t listing_objects_max = 128;
-constexpr std::size_t listing_bytes_max = std::size_t{16} << 20;
-
-/// The objects at which a replay fails, apart from missing ones.
-struct LogBreaks {
-  std::set<std::uint64_t> damaged{};
-  std::set<std::uint64_t> unchained{};  // a replay can begin with these, but not reach them
-};
+constexpr std::size_t recent_objects_max = 128;
+constexpr std::size_t recent_bytes_max = std::size_t{16} << 20;
 
 std::size_t changes_size(const LogObject& object) {
   std::size_t size = 0;
@@ -61,21 +54,6 @@ Status find_breaks(Repository& repository, const LogSpan& span, std::size_t byte
     bytes += changes_size(*object);
   }
   return {};
-}
-
-/// The first object of the interval at which a replay fails; beyond its last if there is none.
-std::uint64_t first_break(const LogInterval& interval, std::span<const std::uint64_t> present,
-                          const LogBreaks& breaks) {
-  const auto begin = std::ranges::lower_bound(present, interval.first);
-  const auto gap = std::partition_point(begin, present.end(), [&](const std::uint64_t& sequence) {
-    return std::cmp_equal(sequence - interval.first, &sequence - &*begin);
-  });
-  std::uint64_t first = interval.first + static_cast<std::uint64_t>(gap - begin);
-  if (const auto at = breaks.damaged.lower_bound(interval.first); at != breaks.damaged.end())
-    first = std::min(first, *at);
-  if (const auto at = breaks.unchained.upper_bound(interval.first); at != breaks.unchained.end())
-    first = std::min(first, *at);
-  return first;
 }
 
 /// Ends each interval of the log before its first break, and returns the ranges that remain.
@@ -161,6 +139,18 @@ Status find_missing_bases(Repository& repository, const LogObject& head,
   return {};
 }
 
+/// Not a problem, because the backups may have been copied without their log on purpose.
+void warn_of_absent_logs(Environment& environment, const Timeline& timeline) {
+  std::map<std::uint64_t, Summary> newest;
+  for (const CatalogEntry& entry : timeline.catalog) newest[entry.summary.founding] = entry.summary;
+  for (const auto& [founding, backup] : newest) {
+    const auto log = timeline.logs.find(founding);
+    if (backup.log_sequence > (log == timeline.logs.end() ? 0 : log->second.sequences.back()))
+      environment.notify("warning: the log that continues backup " + backup.id +
+                         " is missing, so no later time can be restored");
+  }
+}
+
 }  // namespace
 
 Result<LogObject> read_log_head(Repository& repository, std::uint64_t founding,
@@ -212,6 +202,28 @@ Status read_log(Repository& repository, const LogSpan& span,
   return {};
 }
 
+Result<LogBreaks> find_recent_breaks(Repository& repository, const LogSpan& log) {
+  const auto newest = log.sequences.last(std::min(log.sequences.size(), recent_objects_max));
+  LogBreaks breaks;
+  const Status checked = find_breaks(repository, {log.founding, newest}, recent_bytes_max, breaks);
+  if (!checked) return checked.error();
+  return breaks;
+}
+
+std::uint64_t first_break(const LogInterval& interval, std::span<const std::uint64_t> present,
+                          const LogBreaks& breaks) {
+  const auto begin = std::ranges::lower_bound(present, interval.first);
+  const auto gap = std::partition_point(begin, present.end(), [&](const std::uint64_t& sequence) {
+    return std::cmp_equal(sequence - interval.first, &sequence - &*begin);
+  });
+  std::uint64_t first = interval.first + static_cast<std::uint64_t>(gap - begin);
+  if (const auto at = breaks.damaged.lower_bound(interval.first); at != breaks.damaged.end())
+    first = std::min(first, *at);
+  if (const auto at = breaks.unchained.upper_bound(interval.first); at != breaks.unchained.end())
+    first = std::min(first, *at);
+  return first;
+}
+
 Result<std::vector<RestorableRange>> list_ranges(Repository& repository,
                                                  const std::vector<std::string>& backups) {
   std::vector<CatalogEntry> catalog;
@@ -226,12 +238,9 @@ Result<std::vector<RestorableRange>> list_ranges(Repository& repository,
                                       log.unreadable->message);
       continue;
     }
-    const auto newest =
-        std::span(log.sequences).last(std::min(log.sequences.size(), listing_objects_max));
-    LogBreaks breaks;
-    const Status checked = find_breaks(repository, {founding, newest}, listing_bytes_max, breaks);
+    const Result<LogBreaks> breaks = find_recent_breaks(repository, {founding, log.sequences});
     const auto intact =
-        checked ? intact_ranges(repository, *timeline, founding, breaks) : checked.error();
+        breaks ? intact_ranges(repository, *timeline, founding, *breaks) : breaks.error();
     if (!intact) return intact.error();
     ranges.insert(ranges.end(), intact->begin(), intact->end());
   }
@@ -239,10 +248,13 @@ Result<std::vector<RestorableRange>> list_ranges(Repository& repository,
 }
 
 Result<VerifiedLogs> verify_logs(Repository& repository, std::span<const Summary> backups,
-                                 unsigned workers) {
+                                 unsigned workers, bool all) {
   VerifiedLogs report;
-  if (std::ranges::all_of(backups, [](const Summary& each) { return each.log_sequence == 0; }))
-    return report;
+  if (std::ranges::all_of(backups, [](const Summary& each) { return each.log_sequence == 0; })) {
+    const Result<LogInventory> logs = all ? repository.list_logs() : LogInventory();
+    if (!logs) return logs.error();
+    if (logs->empty()) return report;
+  }
   if (const Result<bool> locked = repository.lock_for_reading(); !locked) return locked.error();
   const LockRelease release(repository);
   std::vector<CatalogEntry> catalog;
@@ -250,16 +262,21 @@ Result<VerifiedLogs> verify_logs(Repository& repository, std::span<const Summary
   for (const Summary& backup : backups) catalog.push_back({backup});
   Result<Timeline> timeline = read_intervals(repository, std::move(catalog));
   if (!timeline) return timeline.error();
+  warn_of_absent_logs(repository.environment(), *timeline);
   for (const auto& [founding, log] : timeline->logs) {
     const std::vector<std::uint64_t>& sequences = log.sequences;
     const std::uint64_t position = oldest_log_position(backups, founding);
+    if (position == 0 && !all) continue;
+    if (timeline->backups_of(founding).empty())
+      repository.environment().notify(
+          fmt::format("warning: log/{:016x} has no readable base backup", founding));
+    else if (const Status found = find_missing_bases(repository, log.head, backups, report); !found)
+      return found.error();
     if (position == 0) continue;
     const LogSpan span{
         founding, {std::ranges::upper_bound(sequences, position), sequences.end()}, workers};
     const Result<LogBreaks> breaks = verify_log(repository, span, position + 1, report);
     if (!breaks) return breaks.error();
-    if (const Status found = find_missing_bases(repository, log.head, backups, report); !found)
-      return found.error();
     if (report.problems.empty()) continue;
     const auto intact = intact_ranges(repository, *timeline, founding, *breaks);
     if (!intact) return intact.error();

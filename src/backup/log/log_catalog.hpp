@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -28,6 +29,17 @@ struct LogSpan {
 Status read_log(Repository& repository, const LogSpan& span,
                 const std::function<Result<bool>(std::uint64_t, const Result<LogObject>&)>& visit);
 
+/// The objects at which a replay fails, apart from missing ones.
+struct LogBreaks {
+  std::set<std::uint64_t> damaged{};
+  std::set<std::uint64_t> unchained{};  ///< A replay can begin with these, but not reach them.
+};
+/// Checks only the end of a log, because the whole can take hours to read.
+Result<LogBreaks> find_recent_breaks(Repository& repository, const LogSpan& log);
+/// The first object of the interval at which a replay fails; beyond its last if there is none.
+std::uint64_t first_break(const LogInterval& interval, std::span<const std::uint64_t> present,
+                          const LogBreaks& breaks);
+
 struct RestorableRange {
   std::uint64_t founding = 0;
   std::string bucket{};
@@ -44,9 +56,10 @@ struct VerifiedLogs {
   std::vector<std::string> problems{};  ///< At most 100 of each log.
 };
 /// Reads all objects that follow one of these backups, and checks their chain. After a problem,
-/// it names the times that remain.
+/// it names the times that remain. If they are `all` backups, it also checks that the other logs
+/// have their bases.
 Result<VerifiedLogs> verify_logs(Repository& repository, std::span<const Summary> backups,
-                                 unsigned workers);
+                                 unsigned workers, bool all = false);
 
 /// The names of the objects that precede all `kept` backups of their cluster. Pure code.
 std::vector<std::string> expired_log_objects(const LogInventory& logs,

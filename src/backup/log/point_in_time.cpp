@@ -71,7 +71,7 @@ std::vector<RestoredPoint> PointInTime::points() const {
   return points;
 }
 
-// Returns the newest base without its buckets.
+// Returns the newest base without its buckets, and with what any of the bases has missed.
 Result<Manifest> PointInTime::read_bases(const std::vector<BucketReplay>& replays) {
   std::set<std::string> ids;
   for (const BucketReplay& replay : replays) ids.insert(replay.interval.base);
@@ -79,6 +79,7 @@ Result<Manifest> PointInTime::read_bases(const std::vector<BucketReplay>& replay
   for (const std::string& id : ids) {
     Result<Manifest> base = repository_.read_manifest(manifest_name(id));
     if (!base) return base;
+    add_missed(base->summary, newest.summary);
     newest = *std::move(base);
     const MasterKey* const key = *repository_.key_of(newest.summary);
     if (!newest.lists_tables)

@@ -112,8 +112,7 @@ Result<Manifest> read_all_parts(Repository& repository, const std::string& id,
     if (!part) return part.error();
     if (part->summary.key != all->summary.key) break;
     add_absent_elements(all->buckets, part->buckets, name_of);
-    add_absent_elements(all->summary.missed, part->summary.missed);
-    add_absent_elements(all->summary.missed_regions, part->summary.missed_regions);
+    add_missed(all->summary, part->summary);
     all->lists_tables = part->lists_tables;
     if (!part->summary.is_partial_base() ||
         (!wanted.empty() && std::ranges::all_of(wanted, is_found)))
@@ -149,6 +148,18 @@ std::vector<std::size_t> parts_of(const std::vector<CatalogEntry>& catalog, std:
     if (!catalog[i].damage.empty() || same_history(catalog[i].summary, catalog[backup].summary))
       parts.push_back(i);
   return parts;
+}
+
+void add_missed(Summary& summary, const Summary& part) {
+  add_absent_elements(summary.missed, part.missed);
+  add_absent_elements(summary.missed_regions, part.missed_regions);
+}
+
+std::vector<CatalogEntry> with_missed_of_parts(std::vector<CatalogEntry> catalog) {
+  for (std::size_t i = 0; i < catalog.size(); ++i)
+    for (const std::size_t part : parts_of(catalog, i))
+      add_missed(catalog[i].summary, catalog[part].summary);
+  return catalog;
 }
 
 bool is_restorable(const std::vector<CatalogEntry>& catalog, std::size_t backup) {

@@ -66,7 +66,11 @@ std::size_t index_in(const std::vector<CatalogEntry>& catalog, const std::string
 /// A partial base stands for the whole cluster: each bucket comes from the first of these backups
 /// that has it. They go back from `backup` to a whole or an unreadable one, if there is any.
 std::vector<std::size_t> parts_of(const std::vector<CatalogEntry>& catalog, std::size_t backup);
-/// Whether all those parts exist and are complete.
+/// Adds the nodes and regions that `part` has missed.
+void add_missed(Summary& summary, const Summary& part);
+/// The catalog in which each partial base has missed what any of its parts has.
+std::vector<CatalogEntry> with_missed_of_parts(std::vector<CatalogEntry> catalog);
+/// Whether all parts_of() the backup exist and are complete.
 bool is_restorable(const std::vector<CatalogEntry>& catalog, std::size_t backup);
 
 struct ClusterIdentity {

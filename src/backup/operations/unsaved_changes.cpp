@@ -18,6 +18,7 @@ struct UnsavedBucket : UnsavedChanges::Selection {
   WallTime end = 0;                    // no selected change has a higher stamp
   std::optional<FollowerWait> wait{};  // set with `end`
   bool saved = false;
+  bool broken = false;  // the follower reports times that its log cannot restore
 };
 
 /// 0 if this generation has no restorable time.
@@ -33,12 +34,13 @@ bool needs_saving(const ClusterInfo& info, const BucketInfo& bucket) {
   const auto has_locked = [&bucket](const RestoreInfo& restore) {
     return std::ranges::count(restore.buckets, bucket.name) > 0;
   };
-  return info.followed.contains(bucket.name) &&
+  const bool follows_all = info.has_follower && info.followed.size() < followed_buckets_max;
+  return (follows_all || info.followed.contains(bucket.name)) &&
          std::ranges::binary_search(info.history_buckets, bucket.name) &&
          (reported_latest(info, bucket) != 0 || std::ranges::none_of(info.restores, has_locked));
 }
 
-/// The head of a cluster's log, with only the buckets that are restorable up to their cursors.
+/// The head of a cluster's log, with only the intervals that are open and restorable.
 Result<LogObject> read_growing_log(Repository& repository, std::uint64_t founding) {
   const Result<std::vector<std::string>> bases = repository.backup_ids();
   Result<LogInventory> logs = bases ? repository.list_logs() : bases.error();
@@ -47,15 +49,13 @@ Result<LogObject> read_growing_log(Repository& repository, std::uint64_t foundin
   Result<LogObject> head = read_log_head(repository, founding, present);
   // The follower may have another key.
   if (!head) return is_unusable(head.error()) ? LogObject() : head;
-  std::erase_if(head->buckets, [&](const auto& entry) {
-    return std::ranges::none_of(entry.second.intervals, [&](const LogInterval& each) {
-      const auto objects = std::ranges::upper_bound(present, each.last) -
-                           std::ranges::lower_bound(present, each.first);
-      return each.open && each.to == entry.second.reached &&
-             std::ranges::count(*bases, each.base) > 0 &&
-             std::cmp_equal(objects, each.last + 1 - each.first);
+  const Result<LogBreaks> breaks = find_recent_breaks(repository, {founding, present});
+  if (!breaks) return breaks.error();
+  for (auto& [name, log] : head->buckets)
+    std::erase_if(log.intervals, [&](const LogInterval& each) {
+      return !each.open || each.to == 0 || std::ranges::count(*bases, each.base) == 0 ||
+             first_break(each, present, *breaks) <= each.last;
     });
-  });
   return head;
 }
 
@@ -84,9 +84,15 @@ Status mark_logged(const UnsavedChanges& with, std::vector<UnsavedBucket>& bucke
   if (!head) return head.error();
   return run_parallel(buckets.size(), with.workers, [&](std::size_t i, const auto&) -> Status {
     UnsavedBucket& each = buckets[i];
-    const auto log = head->buckets.find(each.bucket.name);
-    each.saved = log != head->buckets.end() && log->second.generation == each.bucket.generation &&
-                 (!locked || (each.wait && is_logged(with, each, log->second)));
+    const auto found = head->buckets.find(each.bucket.name);
+    if (found == head->buckets.end() || found->second.generation != each.bucket.generation)
+      return {};
+    const BucketLog& log = found->second;
+    // A log that ends before the report may be an old copy of the follower's.
+    const WallTime reported = reported_latest(with.info, each.bucket);
+    each.broken = log.intervals.empty() && reported != 0 && reported <= log.reached;
+    each.saved = std::ranges::count(log.intervals, log.reached, &LogInterval::to) > 0 &&
+                 (!locked || (each.wait && is_logged(with, each, log)));
     return with.environment.interrupted() ? interruption() : Status();
   });
 }
@@ -125,10 +131,14 @@ Result<std::vector<std::string>> UnsavedChanges::await(std::vector<Selection> se
     if (!now) return now.error();
     for (UnsavedBucket& each : buckets) {
       const WallTime latest = reported_latest(*now, each.bucket);
-      if (!each.saved) each.saved = locked ? each.wait && each.wait->is_over(latest) : latest != 0;
+      if (!each.saved && !each.broken)
+        each.saved = locked ? each.wait && each.wait->is_over(latest) : latest != 0;
     }
     std::erase_if(buckets, [](const UnsavedBucket& each) { return each.saved; });
   }
+  if (std::ranges::any_of(buckets, &UnsavedBucket::broken))
+    environment.notify(
+        "warning: the log is corrupt or incomplete; ouro backup create gives it a new base");
   std::vector<std::string> names;
   names.reserve(buckets.size());
   for (const UnsavedBucket& each : buckets) names.push_back(each.bucket.name);

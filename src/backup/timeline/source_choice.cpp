@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <set>
 
 namespace ouro::backup {
@@ -55,12 +56,11 @@ std::string region_doubt(const Summary& chosen, const std::vector<const Summary*
   return {};
 }
 
-/// The summary of a backup with all its parts.
+/// The summary of a backup, with the keys of all its parts.
 Summary whole_summary(const Timeline& timeline, std::size_t backup) {
   Summary summary = timeline.summary(backup);
   if (!summary.is_partial_base()) return summary;
   const Summary& whole = timeline.summary(parts_of(timeline.catalog, backup).back());
-  if (summary.missed_regions.empty()) summary.missed_regions = whole.missed_regions;
   summary.keys = timeline.unreadable.contains(backup) ? whole.keys : 0;
   for (const auto& [name, state] : timeline.contents(backup)) summary.keys += state.base->keys;
   return summary;
@@ -69,11 +69,11 @@ Summary whole_summary(const Timeline& timeline, std::size_t backup) {
 Result<SourceChoice> choose_default_backup(const Timeline& timeline, ClusterIdentity target,
                                            const RestoreOptions& options,
                                            std::vector<std::string>& notices) {
-  std::vector<CatalogEntry> catalog = timeline.catalog;
+  std::vector<CatalogEntry> catalog = with_missed_of_parts(timeline.catalog);
   std::set<std::uint64_t> clusters;
   for (std::size_t i = catalog.size(); i-- > 0;)
     if (clusters.insert(timeline.summary(i).identity()).second)
-      catalog[i].summary = whole_summary(timeline, i);
+      catalog[i].summary.keys = whole_summary(timeline, i).keys;
   const Result<DefaultBackup> latest = latest_backup(catalog, target.id, target.founding);
   if (!latest) return latest.error();
   const std::size_t backup = index_in(catalog, latest->id);
@@ -270,27 +270,48 @@ struct StatesAtTime {
   }
 };
 
+/// Names the other buckets of the newest base used, and of later backups up to the chosen time.
+void warn_of_left_out(const ChosenStates& chosen, std::size_t base,
+                      std::vector<std::string>& notices) {
+  const Timeline& timeline = chosen.timeline;
+  const WallTime time = chosen.options.at.value_or(latest_time);
+  std::size_t last = base;
+  for (const std::size_t backup : timeline.backups_of(chosen.cluster))
+    if (backup > base && timeline.summary(backup).started <= time) last = backup;
+  SavedStates saved = timeline.contents(last);
+  saved.merge(timeline.contents(base));
+  const char* const from_log =
+      time == latest_time ? "--at latest" : "--at the end of their intervals in ouro backup list";
+  std::map<std::string, std::vector<std::string>> by_advice;
+  for (const auto& [name, state] : saved) {
+    if (chosen.states.contains(name)) continue;
+    const SavedState newest = timeline.newest_state(*state.life);
+    const bool in_log = newest.interval != nullptr && newest.time <= time;
+    by_advice[in_log ? from_log : "without --at"].push_back(name);
+  }
+  for (const auto& [advice, names] : by_advice)
+    notices.push_back("warning: these buckets were not followed at that time, and are left out: " +
+                      some_names(names) + "; restore them with --bucket and " + advice);
+}
+
 SourceChoice plan_replays(const ChosenStates& chosen, std::vector<std::string>& notices) {
   const Timeline& timeline = chosen.timeline;
   SourceChoice choice{{}, chosen.cluster, timeline.logs.at(chosen.cluster).head.sequence};
+  const std::vector<CatalogEntry> catalog = with_missed_of_parts(timeline.catalog);
   std::set<std::size_t> bases;
   for (const auto& [name, state] : chosen.states) {
     bases.insert(state.base->backup);
     const Summary& base = timeline.summary(state.base->backup);
     if (state.interval == nullptr && chosen.options.backup.empty() && choice.backup.doubt.empty())
       choice.backup.doubt =
-          region_doubt(base, default_candidates(timeline.catalog, base.cluster, base.founding));
+          region_doubt(base, default_candidates(catalog, base.cluster, base.founding));
     const LogInterval none{base.id};
     choice.replays.push_back(
         {name, state.time, state.interval != nullptr ? *state.interval : none});
   }
   choice.backup.id = timeline.summary(*bases.begin()).id;
-  std::vector<std::string> left_out;
-  for (const auto& [name, state] : timeline.contents(*bases.rbegin()))
-    if (!chosen.states.contains(name)) left_out.push_back(name);
-  if (chosen.options.buckets.empty() && chosen.options.table.empty() && !left_out.empty())
-    notices.push_back("warning: these buckets were not followed at that time, and are left out: " +
-                      some_names(left_out) + "; restore them with --bucket and without --at");
+  if (chosen.options.buckets.empty() && chosen.options.table.empty())
+    warn_of_left_out(chosen, *bases.rbegin(), notices);
   return choice;
 }
 

@@ -150,7 +150,7 @@ Result<BackupListing> list_destination(backup::Repository& repository,
     if (entry.complete()) complete.push_back(entry.summary.id);
   auto ranges = backup::list_ranges(repository, complete);
   if (!ranges) return ranges.error();
-  return BackupListing{*std::move(catalog), *std::move(ranges)};
+  return BackupListing{backup::with_missed_of_parts(*std::move(catalog)), *std::move(ranges)};
 }
 
 Result<BackupVerification> verify_destination(backup::Repository& repository,
@@ -159,7 +159,8 @@ Result<BackupVerification> verify_destination(backup::Repository& repository,
   if (!backups) return backups.error();
   std::vector<backup::Summary> bases;
   for (const backup::VerifiedBackup& each : *backups) bases.push_back(each.summary);
-  auto logs = backup::verify_logs(repository, bases, arguments.workers);
+  auto logs =
+      backup::verify_logs(repository, bases, arguments.workers, arguments.restore.backup.empty());
   if (!logs) return logs.error();
   return BackupVerification{*std::move(backups), *std::move(logs)};
 }

@@ -40,16 +40,17 @@ void print_backup_json(const Json& document) {
 }
 
 void warn_of_missed_nodes(const backup::Summary& summary) {
+  const std::string name = summary.id + (summary.is_partial_base() ? " or an earlier part" : "");
   if (!summary.missed_regions.empty())
     say(
         fmt::format("warning: backup {} was taken without region {}. It lacks the writes that had "
                     "reached no other region, and the buckets that cannot be read without it",
-                    summary.id, fmt::join(summary.missed_regions, ", ")));
+                    name, fmt::join(summary.missed_regions, ", ")));
   if (summary.missed.empty()) return;
   say(
       fmt::format("warning: {} did not respond during backup {}. An unreachable node may hold "
                   "hints, or writes that no other node has; the backup does not contain those",
-                  fmt::join(summary.missed, ", "), summary.id));
+                  fmt::join(summary.missed, ", "), name));
 }
 
 std::string state_of(const backup::CatalogEntry& entry, bool restorable) {
@@ -145,7 +146,7 @@ int print_report(const BackupVerification& verified, bool json) {
     print_backup_json(Json{{"backups", std::move(items)},
                            {"log_objects", logs.objects},
                            {"log_problems", logs.problems}});
-  } else if (logs.objects > 0) {
+  } else if (logs.objects > 0 || !logs.problems.empty()) {
     print_text(fmt::format("log: {}\n", logs.problems.empty()
                                             ? "ok, " + with_noun(logs.objects, "object")
                                             : with_noun(logs.problems.size(), "problem")));

@@ -202,6 +202,34 @@ TEST_CASE("a shard reads a page in groups, and ends it after one if it is late",
   }
 }
 
+TEST_CASE("a late fetch shortens a page, unless that is of a table", "[pages]") {
+  IndexedBucket bucket(2);
+  fill(bucket, 100, 300);
+  const auto read_late = [&bucket](const PageCall& call) {
+    PageMerge merge({call, 100}, 2, true);
+    for (auto round = merge.next_round(true); !round.empty(); round = merge.next_round(true)) {
+      std::vector<ShardResponse> responses;
+      for (const PageMerge::Ask& ask : round) {
+        const SeparatedRows rows(bucket.leader(ask.place));
+        const PageSource source{rows.snapshot()};
+        const StepTimer& timer = ask.call.step == PageStep::fetch ? always_late : untimed;
+        responses.emplace_back(*scan_page(rows, ask.call, source, timer).finish());
+      }
+      REQUIRE_FALSE(merge.take(std::move(responses)));
+    }
+    return std::move(merge).finish().listing;
+  };
+  for (const bool reverse : {false, true}) {
+    const IndexListing page = read_late({.values = true, .reverse = reverse});
+    const std::size_t count = page.items.size();
+    REQUIRE((page.more && count > 0 && count < 100));
+    for (std::size_t at = 0; at < count; ++at)
+      CHECK(page.items[at].value.bytes.view() == document(reverse ? 99 - at : at, 300));
+    CHECK(page.next == (reverse ? key_of(99 - count) + '\0' : key_of(count)));
+  }
+  CHECK(read_late({.values = true, .tables = {1}}).items.size() == 100);
+}
+
 TEST_CASE("a page fetches the values that a split has moved since its outline", "[pages]") {
   growth::Growing bucket;
   bucket.put(bucket.key(1), document(1));

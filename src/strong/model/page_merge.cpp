@@ -162,6 +162,8 @@ std::vector<PageMerge::Ask> PageMerge::fetches() {
     if (streams_[place].fetching.empty()) continue;
     PageCall& call = round.emplace_back(ask(place, PageStep::fetch)).call;
     call.range = {};
+    // The page of a table is filled in any case, so a short fetch would only add rounds.
+    call.items_max = call.tables.empty() ? 1 : 0;
     if (call.index) call.index = IndexRange{.query = call.index->query};
     for (const Listed* const item : streams_[place].fetching) call.keys.push_back(item->key);
   }
@@ -193,9 +195,13 @@ bool PageMerge::take_items(std::size_t place, Page received) {
 
 bool PageMerge::take_values(std::size_t place, Page received) {
   const std::vector<Listed*>& items = streams_[place].fetching;
-  if (received.items.size() != items.size()) return false;
-  for (std::size_t at = 0; at < items.size(); ++at)
-    items[at]->value = std::move(received.items[at].value);
+  const std::size_t count = received.items.size();
+  if (count == 0 || count > items.size()) return false;
+  for (std::size_t at = 0; at < count; ++at) items[at]->value = std::move(received.items[at].value);
+  if (count == items.size()) return true;
+  // The page ends before the first value that a slow shard has left out.
+  const auto missing = std::ranges::find(entries_, items[count], &Entry::item);
+  chosen_ = std::min(*chosen_, static_cast<std::size_t>(missing - entries_.begin()));
   return true;
 }
 

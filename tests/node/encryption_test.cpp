@@ -83,6 +83,18 @@ struct EncryptedNodes {
   std::map<std::string, std::string> model;
 };
 
+TEST_CASE("a node with a slow disk reports whether it encrypts, but no old figures",
+          "[encryption]") {
+  for (const bool encrypts : {false, true}) {
+    EncryptedNodes t(1, encrypts ? "a" : "");
+    CHECK(t.first.says("/v1/encryption", "outdated_files"));
+    t.cluster.machine(n1).lane_timing() = {1s, 1s};
+    CHECK(t.first.says("/v1/encryption", encrypts ? R"("enabled":true)" : R"("enabled":false)"));
+    CHECK(t.first.says("/v1/encryption", R"("stale":true)"));
+    CHECK_FALSE(t.first.says("/v1/encryption", "outdated_files"));
+  }
+}
+
 TEST_CASE("a plain node turns encryption on by a restart, and rotates its key online",
           "[encryption]") {
   EncryptedNodes t(1, "");

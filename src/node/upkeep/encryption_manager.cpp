@@ -1,5 +1,6 @@
 #include "node/upkeep/encryption_manager.hpp"
 
+#include "api/monitoring/documents/node_documents.hpp"
 #include "node/upkeep/key_rotation.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
@@ -17,7 +18,8 @@ constexpr Duration key_scan_interval_min = std::chrono::seconds(5);
 constexpr Duration key_scan_interval_per_file = std::chrono::milliseconds(10);
 /// More files than this cannot be scanned within the time that a status request has.
 constexpr std::size_t files_scanned_on_request_max = 2000;
-constexpr unsigned key_requests_max = 8;
+constexpr Duration requested_scan_time_max = api::NodeDocuments::peer_time * 4 / 5;
+constexpr unsigned key_requests_max = 16;
 constexpr Duration key_request_poll = std::chrono::milliseconds(5);
 /// A replaced file stays until its last reader is done, so a rewrite waits this long for progress.
 constexpr Duration rewrite_stall_max = std::chrono::seconds(60);
@@ -53,19 +55,23 @@ Task<void> EncryptionManager::close() {
   while (requests_ > 0) co_await sleep_until(loop_.clock(), loop_.clock().now() + key_request_poll);
 }
 
-Task<void> EncryptionManager::refresh() {
-  if (closing() || requests_ >= key_requests_max) co_return;
-  ++requests_;
-  if (files_scanned_ <= files_scanned_on_request_max)
-    static_cast<void>(co_await scan());  // the status has the error
-  else if (requests_ == 1)
-    spawn(refresh_later());
+Task<bool> EncryptionManager::refresh() {
+  const bool waits = files_scanned_ <= files_scanned_on_request_max;
+  if (closing() || requests_ >= (waits ? key_requests_max : 1)) co_return !waits;
+  const auto ended = std::make_shared<bool>(false);
+  requests_ += 2;  // this call and its scan, of which either can end last
+  spawn(scan_on_request(ended));
+  Clock& clock = loop_.clock();
+  const Instant until = clock.now() + requested_scan_time_max;
+  while (waits && !*ended && clock.now() < until)
+    co_await sleep_until(clock, clock.now() + key_request_poll);
   --requests_;
+  co_return *ended || !waits;
 }
 
-Task<void> EncryptionManager::refresh_later() {
-  ++requests_;
-  static_cast<void>(co_await scan());
+Task<void> EncryptionManager::scan_on_request(std::shared_ptr<bool> ended) {
+  static_cast<void>(co_await scan());  // the status has the error
+  *ended = true;
   --requests_;
 }
 

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -29,8 +30,9 @@ class EncryptionManager final : public Worker {
   const api::EncryptionStatus& status() const { return status_; }
   /// `listener` gets api::is_fully_encrypted() after every scan and reload.
   void on_status(std::function<void(bool)> listener) { listener_ = std::move(listener); }
-  /// Scans the directory again. If that would take long, only starts the scan.
-  Task<void> refresh();
+  /// Scans the directory again. If it has many files, only starts the scan. False if the disk is
+  /// too slow for a status request.
+  Task<bool> refresh();
 
   /// Loads the master keys again. After an error the node keeps its keys.
   Task<Status> reload_keys();
@@ -40,7 +42,7 @@ class EncryptionManager final : public Worker {
 
  private:
   Task<WorkerStep> step() override;
-  Task<void> refresh_later();
+  Task<void> scan_on_request(std::shared_ptr<bool> ended);
   Duration scan_interval() const;
   /// Updates the status, and returns the files that are not under the active key.
   Task<Result<std::vector<NodeFile>>> scan();

@@ -127,10 +127,12 @@ Task<Status> StorageSupervisor::reload_keys() {
 }
 
 Task<std::string> StorageSupervisor::encryption_status(bool rewrite) {
-  if (rewrite)
+  if (rewrite) {
     encryption_.start_rewrite();
-  else
-    co_await encryption_.refresh();
+  } else {
+    const bool current = co_await encryption_.refresh();
+    if (!current) co_return api::stale_encryption_json(encryption_.status());
+  }
   co_return api::encryption_json(encryption_.status());
 }
 

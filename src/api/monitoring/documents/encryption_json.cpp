@@ -40,4 +40,10 @@ std::string encryption_json(const EncryptionStatus& status) {
                         {"rewrite_error", status.rewrite_error}});
 }
 
+std::string stale_encryption_json(const EncryptionStatus& status) {
+  return dump_json(Json{{"stale", true},
+                        {"error", "its disk is too busy to list its files in time"},
+                        {"enabled", !status.active_key.empty()}});
+}
+
 }  // namespace ouro::api

@@ -31,5 +31,7 @@ struct EncryptionStatus {
 bool is_fully_encrypted(const EncryptionStatus& status);
 
 std::string encryption_json(const EncryptionStatus& status);
+/// Like the entry of a node that did not respond, but with `enabled`, which a backup needs.
+std::string stale_encryption_json(const EncryptionStatus& status);
 
 }  // namespace ouro::api

@@ -109,6 +109,17 @@ TEST_CASE("writes fill a narrow link to their leader", "[link]") {
   CHECK(stage.unknown.empty());
 }
 
+TEST_CASE("a lease is renewed soon while all nodes fill their links", "[link]") {
+  Stage stage(8);
+  for (const NodeId from : stage.sim.nodes()) {
+    for (const NodeId to : stage.sim.nodes()) stage.narrow(from, to);
+    for (std::size_t n = 0; n < writers / 2 && from != stage.first; ++n)
+      stage.begin(from, stage.write(from, stage.sim.scheduler().now() + 8s));
+  }
+  CHECK(stage.load(stage.first, 8s) > 1.5);
+  CHECK(stage.slowest / 1ms < 1500);
+}
+
 TEST_CASE("transactions of several shards leave room on a narrow link", "[link]") {
   Stage stage(4);
   stage.keys_per_write = 2;

@@ -163,12 +163,11 @@ void LeaderCalls::start(const std::shared_ptr<Call>& call) {
     unlogged_.push_back({call, bytes});
 }
 
-// The queue of the consensus lane is short, whereas eventual writes can fill the foreground lane.
 void LeaderCalls::forward(const std::shared_ptr<Call>& call) {
   const Flow& flow = call->flow;
   const bool counts = flow.large && !host_.closing && is_write_request(call->request);
-  const PeerLane lane =
-      counts || is_lease_request(call->request) ? PeerLane::consensus : PeerLane::foreground;
+  PeerLane lane = counts ? PeerLane::consensus : PeerLane::foreground;
+  if (!counts && is_lease_request(call->request)) lane = links_.fastest_lane(flow.leader);
   host_.parts.loop.peers().send(flow.leader, lane, to_message(ShardCall{flow.id, call->request}),
                                 call->deadline,
                                 [weak = std::weak_ptr(call)](const Result<Message>& reply) {

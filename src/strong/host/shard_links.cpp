@@ -20,6 +20,11 @@ constexpr Duration congested_round_trip = std::chrono::milliseconds(500);
 constexpr std::size_t bundle_bytes_max = std::size_t{4} << 20;
 constexpr std::size_t bundle_heads_max = 4096;
 
+/// A new message might wait for long behind those in flight.
+bool is_backlogged(const LinkWindow& window) {
+  return window.in_flight() >= LinkWindow::window_min;
+}
+
 raft::Index last_index_of(const raft::Packet& append) {
   return append.index + append.entries.size();
 }
@@ -45,6 +50,13 @@ bool ShardLinks::has_room(const Link& link) const {
 bool ShardLinks::has_queued() const {
   return std::ranges::any_of(
       links_, [](const auto& each) { return !each.second->appends.flows().empty(); });
+}
+
+// The queue of the consensus lane is bounded, whereas eventual writes can fill the foreground lane.
+PeerLane ShardLinks::fastest_lane(NodeId to) {
+  const Link& link = link_to(to);
+  return is_backlogged(link.window) && host_.now() < link.bypass_clear_until ? PeerLane::foreground
+                                                                             : PeerLane::consensus;
 }
 
 // What another shard has committed without this peer may never drain, so it does not count.
@@ -84,12 +96,13 @@ void ShardLinks::send_packets(const std::vector<std::shared_ptr<Replica>>& repli
 
 void ShardLinks::offer(Link& link, ShardPacket item) {
   const raft::Packet& packet = item.packet;
-  // Behind so many bytes, a heartbeat might wait for longer than an election timeout. It is copied
-  // at most once a tick, because reads cause heartbeats too.
-  if ((packet.kind == raft::PacketKind::heartbeat ||
-       packet.kind == raft::PacketKind::heartbeat_answer) &&
-      link.window.in_flight() >= LinkWindow::window_min &&
-      bypassed_.emplace(link.to, item.id).second)
+  // A late heartbeat causes an election, and a late acknowledgment delays every write of its shard.
+  // Heartbeats are copied at most once a tick, because reads cause them too.
+  const bool is_heartbeat = packet.kind == raft::PacketKind::heartbeat ||
+                            packet.kind == raft::PacketKind::heartbeat_answer;
+  const bool acknowledges = packet.kind == raft::PacketKind::append_answer && packet.granted;
+  if (is_backlogged(link.window) &&
+      (acknowledges || (is_heartbeat && bypassed_.emplace(link.to, item.id).second)))
     link.bypass.packets.push_back(item);
   std::size_t bytes = 0;
   for (const raft::Entry& entry : packet.entries) bytes += raft::cost(entry);
@@ -136,7 +149,10 @@ Message ShardLinks::encode(PacketBundle bundle) const {
 // reordering, and the originals report a failure.
 void ShardLinks::send_bypass(const std::shared_ptr<Link>& link) {
   auto done = [this, weak = std::weak_ptr(link), sent = host_.now()](const Result<Message>& reply) {
-    if (const auto alive = weak.lock(); alive && reply) alive->window.probed(host_.now() - sent);
+    const auto alive = weak.lock();
+    if (!alive || !reply) return;
+    alive->window.probed(host_.now() - sent);
+    alive->bypass_clear_until = sent + congested_round_trip;
   };
   host_.parts.loop.peers().send(link->to, PeerLane::foreground,
                                 encode(std::exchange(link->bypass, {})),

@@ -29,6 +29,8 @@ class ShardLinks {
   /// The room in the peer's window for a new write of the shard, after the appends that go first.
   std::size_t room(NodeId to, ShardId id);
   bool has_queued() const;
+  /// The lane on which a small request reaches the peer soonest.
+  PeerLane fastest_lane(NodeId to);
   /// The recent time from the admission of a large write to the response of this leader.
   Duration& write_time(NodeId leader) { return link_to(leader).write_time; }
 
@@ -48,6 +50,7 @@ class ShardLinks {
     FlowQueues<ShardId, Append> appends{};
     Duration write_time{};
     bool congested = false;
+    Instant bypass_clear_until = Instant::min();
     // Of the current turn.
     OpenBundle open{};
     PacketBundle bypass{};

@@ -39,9 +39,12 @@ class Undo(continuous_backup_test.FollowerTest):
         follower.terminate()
         self.assertEqual(follower.wait(30), 0)
         self.assertEqual(self.restore("latest", "--yes")["keys"], 6)
-        dropped = run_ouro("bucket", "drop", "plain", "--yes", *self.flags)
-        self.assertEqual(dropped.returncode, 0, dropped.stderr)
-        self.assertIn(b"follower has not confirmed", dropped.stderr)
+        self.create("unreported")
+        fill(self.node, "unreported", 3)
+        for bucket in "plain", "unreported":
+            dropped = run_ouro("bucket", "drop", bucket, "--yes", *self.flags)
+            self.assertEqual(dropped.returncode, 0, dropped.stderr)
+            self.assertIn(b"follower has not confirmed", dropped.stderr)
 
     def test_a_write_that_waits_for_the_drop_of_a_strong_bucket_goes_to_the_default_bucket(self) -> None:
         self.create("b", conflict="strong")

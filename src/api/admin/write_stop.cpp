@@ -28,8 +28,7 @@ constexpr Duration write_stop_poll = std::chrono::milliseconds(20);
 /// A restore that has locked the bucket waits for the follower itself.
 bool needs_write_stop(const cluster::State& state, const std::string& bucket,
                       cluster::CommandBody removal) {
-  if (!state.follower || !state.follower->buckets.contains(bucket) ||
-      cluster::bucket(state, bucket).history_seconds == 0 ||
+  if (!state.follower || cluster::bucket(state, bucket).history_seconds == 0 ||
       (state.restore_locks.contains(bucket) &&
        cluster::lock_of_key(state.restore_locks.at(bucket), "") != nullptr))
     return false;

@@ -95,7 +95,10 @@ class Warnings(ClusterTest):
         self.assertNotIn("warning", self.errors_of("scan", "sessions", "--prefix", "other"))
         self.assertNotIn("warning", self.errors_of("bucket", "truncate", "sessions", "--yes"))
 
-    def test_only_a_bucket_with_keys_has_something_at_risk(self):
+    def test_an_empty_bucket_has_only_its_future_writes_at_risk(self):
+        for bucket, setting in ("volatile", "durability=memory"), ("hasty", "w=1"):
+            self.assertIn("can be lost", self.errors_of("bucket", "set", bucket, "conflict=lww", setting))
+        self.assertNotIn("can be lost", self.errors_of("bucket", "set", "single", "n=1", "r=1", "w=1"))
         self.assertNotIn("warning", self.errors_of("bucket", "set", "cache", "conflict=lww"))
         self.node.put("k", b"v", bucket="cache")
         self.assert_warns("can be lost", "bucket", "set", "cache", "durability=memory")

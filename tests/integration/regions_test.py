@@ -115,6 +115,8 @@ class TwoRegions(RegionTest):
                    "the command warns before it asks")
         truncated = self.eu[0].ask("DELETE", "/v1/buckets/x?keep=properties")
         self.assertIn("region us is unreachable", truncated.headers["ouro-warning"])
+        scanned = self.eu[0].ask("GET", "/v1/kv/unseen")
+        self.assertEqual((scanned.status, scanned.headers.get("ouro-warning")), (200, None))
 
     def test_a_strict_read_returns_the_writes_that_its_scope_promises(self):
         for written, read, reader in (("local", "local", self.eu[1]), ("local", "each", self.us[1]),

@@ -67,7 +67,7 @@ Task<HttpResponse> truncate_bucket(Call call) {
   cluster::CommandBody command = cluster::TruncateBucket{call.name.bucket};
   std::vector<std::string> risks = risks_of(call.services, command);
   const auto unknown = co_await unknown_bucket_warning(call, call.services.clock.now() + 1s);
-  if (unknown && risks.empty()) risks.push_back(*unknown);  // absent nodes may have keys
+  if (unknown) risks.push_back(*unknown);
   if (auto response = warnings_response(call, risks)) co_return *std::move(response);
   const WriteStop stop = co_await stop_writes(call, command);
   const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
@@ -263,7 +263,17 @@ Checked<bool> wants_plan(const Call& call) {
   return dry_run;
 }
 
-/// An empty bucket has nothing at risk, so only the warnings in `kept` remain.
+/// The risks to future writes: those of the edit's `durability` and `w` alone.
+std::vector<std::string> write_risks(const Services& with, cluster::BucketEdit edit) {
+  const cluster::BucketProperties wanted =
+      std::exchange(edit.properties, cluster::bucket(*with.administration.state(), edit.name));
+  edit.properties.durability = wanted.durability;
+  edit.properties.n = std::max(edit.properties.n, wanted.n);
+  if (wanted.n > 1) edit.properties.w = wanted.w;
+  return risks_of(with, edit);
+}
+
+/// An empty bucket has no keys at risk, so only the warnings in `kept` remain.
 Task<void> drop_risks_if_empty(const Call& call, std::vector<std::string>& risks,
                                const std::vector<std::string>& kept) {
   // A node that hangs must not make a finished change time out.
@@ -304,9 +314,11 @@ Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method
   const bool creates = !cluster::is_configured(*with.administration.state(), edit.name) ||
                        (edit.properties.conflicts == cluster::Conflicts::strong &&
                         !is_strong_bucket(with, edit.name));
+  std::vector<std::string> kept = write_risks(with, edit);
+  kept.insert(kept.end(), wanted->warnings.begin(), wanted->warnings.end());
   const Status edited = co_await edit_bucket(call, std::move(edit));
   if (!edited) co_return bucket_change_problem(edited.error());
-  if (may_be_empty) co_await drop_risks_if_empty(call, risks, wanted->warnings);
+  if (may_be_empty && risks != kept) co_await drop_risks_if_empty(call, risks, kept);
   const auto state = with.administration.state();
   co_return with_warnings(
       json_response(call.asked, bucket_json(*state, call.name.bucket), creates ? 201 : 200), risks);

@@ -70,7 +70,10 @@ std::optional<std::string> explain_mismatch(const kv::Filter& filter,
 
 Task<std::optional<std::string>> unknown_bucket_warning(const Call& call, Instant deadline) {
   const std::string& bucket = call.name.bucket;
-  if (cluster::is_configured(*call.services.administration.state(), bucket) ||
+  const auto state = call.services.administration.state();
+  const auto reachable = [&call](NodeId node) { return call.services.reachable(node); };
+  if (cluster::is_configured(*state, bucket) ||
+      !cluster::unreachable_holders(*state, bucket, reachable).empty() ||
       !call.services.metadata.view()->indexes(bucket).empty() ||
       !call.caller.may_bucket(Verb::list, bucket))
     co_return std::nullopt;

@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
 """Lasting faults reach `ouro doctor` once, with a remedy that ends them, and nothing else does."""
 import datetime
+import http.server
 import json
 import os
 import shutil
 import signal
 import subprocess
+import threading
+import unittest
 
 import cluster
 from cluster import run_ouro, wait_until
@@ -318,6 +321,31 @@ class Wording(DoctorTest):
         self.paste(first, self.await_only(first, "was declared lost")["fix"])
         self.assertFalse((self.root / "marker").exists())
         self.await_none(first)
+
+
+class FailingRoutes(http.server.BaseHTTPRequestHandler):
+    def log_message(self, *arguments: object) -> None:
+        pass
+
+    def do_GET(self) -> None:
+        status = {"/v1/indexes": 500, "/v1/auth/status": 403, "/v1/encryption": 404}.get(self.path, 200)
+        body = json.dumps({"code": "mock", "detail": "from the mock", "status": status,
+                           "retryable": False, "indeterminate": False}).encode()
+        self.send_response(status)
+        self.send_header("Content-Type", "application/json" if status == 200 else "application/problem+json")
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+
+class SkippedChecks(unittest.TestCase):
+    def test_a_failed_check_is_named_unless_its_route_is_unknown_or_forbidden(self) -> None:
+        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), FailingRoutes) as server:
+            threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
+            done = run_ouro("doctor", "--json", "--node", f"127.0.0.1:{server.server_port}")
+            server.shutdown()
+        skipped = [each["what"] for each in json.loads(done.stdout) if "could not check" in each["what"]]
+        self.assertEqual((done.returncode, skipped), (0, ["could not check indexes: 500 from the mock"]))
 
 
 if __name__ == "__main__":

@@ -78,10 +78,21 @@ void merge_nodes(const Json& overview, Findings& findings) {
   }
 }
 
+/// Warns of a failed request, unless the node is too old for its route or the user lacks the grant.
+bool can_check(std::string_view subject, const Result<client::Answer>& answer, Findings& findings) {
+  if (answer && (answer->ok() || answer->status == 403 || answer->status == 404))
+    return answer->ok();
+  const std::string why =
+      answer ? fmt::format("{} {}", answer->status, answer->detail) : answer.error().message;
+  findings.push_back({Grade::warning, fmt::format("could not check {}: {}", subject, why),
+                      "try again, or pass another node with --node"});
+  return false;
+}
+
 void look_at_encryption(client::Client& client, const Reach& reach, const Json& overview,
                         Findings& findings) {
   const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/encryption"});
-  if (!answer || !answer->ok()) return;  // an older node has no such route
+  if (!can_check("encryption", answer, findings)) return;
   for (const EncryptionFinding& found : encryption_findings(
            Json::parse(answer->body, nullptr, false), has_advice(overview, "master_key_missing")))
     findings.push_back({found.fix.empty() ? Grade::fine : Grade::warning, found.what, found.fix});
@@ -89,14 +100,14 @@ void look_at_encryption(client::Client& client, const Reach& reach, const Json& 
 
 void look_at_access(client::Client& client, const Reach& reach, Findings& findings) {
   const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/auth/status"});
-  if (!answer || !answer->ok()) return;  // an older node has no such route
+  if (!can_check("access control", answer, findings)) return;
   for (const AccessFinding& found : access_findings(Json::parse(answer->body, nullptr, false)))
     findings.push_back({found.fix.empty() ? Grade::fine : Grade::warning, found.what, found.fix});
 }
 
 void look_at_indexes(client::Client& client, const Reach& reach, Findings& findings) {
   const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/indexes"});
-  if (!answer || !answer->ok()) return;  // an older node has no such route
+  if (!can_check("indexes", answer, findings)) return;
   const Json all = Json::parse(answer->body, nullptr, false);
   if (!all.is_object()) return;
   for (const Json& index : all.value("indexes", Json::array()))
@@ -112,7 +123,7 @@ void look_at_balance(client::Client& client, const Reach& reach, const Json& ove
   Json arcs;
   for (std::chrono::milliseconds wait(20);; wait *= 2) {
     const Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/arcs"});
-    if (!answer || !answer->ok()) return;  // the other findings say more about such a node
+    if (!can_check("data balance", answer, findings)) return;
     arcs = Json::parse(answer->body, nullptr, false);
     if (!arcs.is_object()) return;
     if (!is_measuring(arcs) || std::chrono::steady_clock::now() >= deadline) break;

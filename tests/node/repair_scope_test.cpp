@@ -186,4 +186,37 @@ TEST_CASE("a bucket with one replica outlives the loss of its clocks", "[rot-sco
   }
 }
 
+TEST_CASE("keys with one replica move although a corrupt block hid them when the clocks were lost",
+          "[rot-scope]") {
+  WithCache t(1);
+  t.fill(10);
+  const std::string path = t.file_of("data", [&] { t.change_b(); });
+  t.first.disk().flip(path, 80);
+  kv::RebuildMarker marker;
+  marker.ranges.add({0, UINT64_MAX});
+  marker.clocks_suspect = true;
+  REQUIRE(kv::write_rebuild_marker(t.first.disk(), DiskProbe::data, marker));
+  t.cluster.kill(n3);  // the block stays meanwhile
+  t.start(n1);
+  t.pass(10s);
+  t.first.disk().flip(path, 80);  // it is readable again
+  t.start(n3);
+  REQUIRE(t.heals());
+  REQUIRE(t.failing_reads() == 0);
+  SECTION("unchanged") {}
+  SECTION("after further writes") {
+    for (int i = 0; i < 10; ++i) t.store(std::to_string(i));
+    for (int i = 10; i < 20; ++i) t.evict(std::to_string(i));
+  }
+  t.set_replicas(3, cluster::BucketContent::some);
+  t.pass(60s);
+  CHECK(t.cluster.whole());
+  t.cluster.kill(n1);
+  for (const auto& [key, value] : t.cached) {
+    const auto found = t.run(t.cluster.get(n2, {"cache", key}, 2, 3s));
+    REQUIRE(found.has_value());
+    CHECK(found->values.size() == (value.empty() ? 0U : 1U));
+  }
+}
+
 }  // namespace ouro::node::repair_scope_test

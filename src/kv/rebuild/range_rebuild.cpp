@@ -95,7 +95,12 @@ Task<Status> restore_clock(const RangeRebuild::Parts& parts, ArcId arc) {
     auto work = [at, rest] { return read_live_dots(at, *rest); };
     auto reading = on_lane<DotSet>(parts.lane, std::move(work));
     const Result<DotSet> piece = co_await std::move(reading);
-    if (!piece && piece.error().code == ErrorCode::corruption) break;  // it must not stop a rebuild
+    if (!piece && piece.error().code == ErrorCode::corruption) {
+      // It must not stop a rebuild. No node has boot 0, so no dot log has this dot, and a new owner
+      // must stream the arc, with the values that were not read here.
+      dots.add(Dot{{parts.node.self, 0}, 1});
+      break;
+    }
     if (!piece) co_return piece.error();
     dots.add(*piece);
   }

@@ -2887,7 +2887,7 @@ components:
         stages_us: { type: object, additionalProperties: { type: integer }, description: "Time by stage. queue lasts until the first operation began, and coordinate until the last one ended. The others are parts of these: fair_share, memory, read_pool, replica and storage." }
         redacted: { type: boolean, description: Something that the user may not see was removed. }
     ReplicationState:
-      description: The first that applies. A partition is an arc or a shard. "few_replicas" means that all replicas are current, but there is only one, or fewer than n.
+      description: The first that applies. A partition is an arc or a shard. "few_replicas" means that all replicas are current, but a bucket has fewer than its n, or the defaults have only one.
       enum: [unavailable, down, rebuilding, behind, unknown, moving, few_replicas, full]
     Partitions:
       description: The arcs of the ring, or the shards of one strong bucket.
@@ -2898,7 +2898,7 @@ components:
         sentence: { type: string }
         total: { $ref: "#/components/schemas/Count" }
         current: { $ref: "#/components/schemas/Count", description: The partitions whose replicas are all current. }
-        unavailable: { type: array, items: { type: integer }, description: The partitions in which some requests fail. }
+        unavailable: { type: array, items: { type: integer }, description: The partitions in which some requests can fail. A corrupt file counts for all arcs of its node. }
         replicas:
           description: The replicas that are not current, by node and state.
           type: array

@@ -3,6 +3,7 @@
 #include "api/monitoring/overview/advice.hpp"
 #include "api/monitoring/overview/replication_json.hpp"
 #include "api/monitoring/vitals/readings.hpp"
+#include "api/monitoring/vitals/recorder.hpp"
 #include "cluster/state/state_view.hpp"
 #include "kv/repair/arc_status.hpp"
 #include "tests/api/fake_administration.hpp"
@@ -47,6 +48,14 @@ TEST_CASE("without evidence a cluster is not fully replicated") {
   CHECK(all.judged().state == ReplicationState::unknown);
 }
 
+TEST_CASE("a bucket is fully replicated only with as many replicas as it asks for") {
+  Reports all;
+  all.parts.buckets["cache"].n = 1;
+  CHECK(all.judged().state == ReplicationState::full);
+  all.parts.buckets["five"].n = 5;
+  CHECK(all.judged().sentence.ends_with("available, with only 3 replicas."));
+}
+
 TEST_CASE("a replica is behind if any node says so, and that needs no operator") {
   Reports all;
   std::string expected;
@@ -60,7 +69,13 @@ TEST_CASE("a replica is behind if any node says so, and that needs no operator")
     expected = "Bucket s: All 2 shards are available. n3 is catching up on 1 shard.";
   }
   SECTION("only a hint has the write") {
-    all.members[n1].overdue_hints = {"n2"};
+    HintsOwed hints;
+    hints.targets["n2"].count = 1;
+    hints.targets["n3"].count = 0;
+    CHECK(overdue_targets(hints).empty());
+    SECTION("which is old") { hints.targets["n2"].oldest_seconds = 5; }
+    SECTION("which is paused") { hints.paused = true; }
+    all.members[n1].overdue_hints = overdue_targets(hints);
     expected = "arcs are available. Hints for n2 are pending.";
   }
   all.members[n1] = parse_findings({{"replicas", findings_json(all.members[n1])}});
@@ -79,6 +94,13 @@ TEST_CASE("a partition that cannot serve is critical although its nodes are up")
     CHECK(all.judged().state == ReplicationState::rebuilding);
     all.members[n2].arcs.states = {{{n2, 3}, ReplicaState::rebuilding}};
     CHECK(all.judged().arcs.unavailable == std::set<unsigned>{3});
+  }
+  SECTION("two replicas have unrepaired files") {
+    all.members[n1].corrupt = all.members[n2].corrupt = true;
+    all.members[n1].shards[""].failing = {3};
+    CHECK(all.judged().state == ReplicationState::unknown);
+    all.members[n2].shards[""].failing = {3};
+    CHECK(all.judged().sentence.starts_with("Requests can fail in 1 of"));
   }
   SECTION("two disks are full") {
     all.members[n1].rejects_writes = all.members[n2].rejects_writes = true;

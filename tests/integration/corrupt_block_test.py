@@ -65,6 +65,7 @@ class CorruptBlockTest(unittest.TestCase):
         for node in self.demo.nodes:
             wait_until(lambda: b"of bucket b" in node.ask("GET", "/readyz").body, 60, "the bucket is named", 0.2)
         wait_until(lambda: b"ouro engine repair" in run_ouro("doctor", *self.demo.cli_flags()).stdout, 30, "the advice")
+        wait_until(lambda: b"Requests can fail in" in self.node.ask("GET", "/v1/overview").body, 30, "the verdict")
         self.assertEqual(self.metric("quarantined_files"), 0)
 
     def lose_and_repair(self, size, properties):

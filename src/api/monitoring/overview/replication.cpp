@@ -3,6 +3,7 @@
 #include "api/monitoring/documents/hints_json.hpp"
 #include "api/monitoring/overview/advice_words.hpp"
 #include "api/monitoring/overview/arc_health.hpp"
+#include "cluster/state/quorum.hpp"
 
 #include <fmt/format.h>
 
@@ -22,9 +23,11 @@ class ReplicationJudge {
   [[nodiscard]] Partitions arcs() const {
     Partitions all{.total = view_.ring().arc_count()};
     std::set<std::string> awaiting_hints;
+    std::vector<std::string> damaged;
     for (const auto& [node, member] : members_) {
       awaiting_hints.insert(member.overdue_hints.begin(), member.overdue_hints.end());
       if (member.arcs.arc_count == all.total) add_findings(all, member.arcs.states);
+      if (member.up && !damaged_arcs(node).empty()) damaged.push_back(node_name(node, view_));
     }
     // The new owners of an arc that has just moved have yet to compare it.
     for (auto& [replica, state] : all.replicas)
@@ -40,12 +43,23 @@ class ReplicationJudge {
           note_state(all.replicas, node, arc, node_state(node));
     all.unavailable = unavailable_arcs(view_, [&](NodeId node, ring::Arc arc) {
       const MemberFindings& member = of(node);
-      return member.up && member.serving && !member.rejects_writes && has_data(all, node, arc);
+      return member.up && member.serving && !member.rejects_writes && has_data(all, node, arc) &&
+             !damaged_arcs(node).contains(arc);
     });
     if (view_.target()) all.state = ReplicationState::moving;
     if (!awaiting_hints.empty()) all.state = ReplicationState::behind;
-    conclude(all, "arc", view_.replicas(0, view_.defaults().family()).reads.size(),
-             std::max(view_.defaults().n, 2U));
+    std::size_t copies = 0;
+    unsigned wanted = 0;
+    for (const std::string_view bucket : cluster::quorum_classes(view_)) {
+      copies = view_.replicas(0, view_.bucket(bucket).family()).reads.size();
+      wanted = std::max(view_.bucket(bucket).n, bucket.empty() ? 2U : 1U);
+      if (copies < wanted) break;
+    }
+    conclude(all, "arc", copies, wanted);
+    if (!damaged.empty() && !all.unavailable.empty())
+      all.sentence = fmt::format("Requests can fail in {} of {} arcs. Data on {} is corrupt.{}",
+                                 all.unavailable.size(), all.total, name_list(damaged),
+                                 clause(all, ReplicaState::down, "arc"));
     if (all.state == ReplicationState::behind && !awaiting_hints.empty())
       all.sentence += fmt::format(" Hints for {} are pending.",
                                   name_list({awaiting_hints.begin(), awaiting_hints.end()}));
@@ -75,6 +89,11 @@ class ReplicationJudge {
   [[nodiscard]] const ShardFindings& of(NodeId node, const std::string& bucket) const {
     const auto found = of(node).shards.find(bucket);
     return found != of(node).shards.end() ? found->second : no_shards_;
+  }
+
+  /// Where a corrupt file may fail reads. The empty name stands for the eventual buckets.
+  [[nodiscard]] const std::set<unsigned>& damaged_arcs(NodeId node) const {
+    return of(node, "").failing;
   }
 
   /// The best that any replica on the node can be.

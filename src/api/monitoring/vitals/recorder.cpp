@@ -3,6 +3,7 @@
 #include "api/http/version.hpp"
 #include "api/monitoring/vitals/tls_faults.hpp"
 #include "api/monitoring/vitals/vitals_json.hpp"
+#include "engine/maintenance.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -42,14 +43,22 @@ std::map<std::string, std::vector<unsigned>> stalled_shards_in(const strong::Rep
   return stalled;
 }
 
-MemberFindings own_findings(const Instruments& instruments, const HintsOwed& hints, Instant now) {
+/// Whether a corrupt file of the eventual buckets is still in use after an attempt to repair it.
+bool has_unrepaired_file(const Instruments& instruments, const StorageReport& storage) {
+  return !storage.corruption.text.empty() &&
+         std::ranges::any_of(instruments.databases, [](const Instruments::Database& each) {
+           return each.name == "data" && !engine::maintenance(each.db).health().damaged.empty();
+         });
+}
+
+MemberFindings own_findings(const Instruments& instruments, const Vitals& vitals, Instant now) {
   using kv::ReplicaState;
-  constexpr double hint_overdue_seconds = 5;
   MemberFindings findings{.arcs = instruments.arc_findings(now)};
-  for (const auto& [name, target] : hints.targets)
-    if (target.count > 0 && (hints.paused || target.oldest_seconds >= hint_overdue_seconds))
-      findings.overdue_hints.insert(name);
+  findings.overdue_hints = overdue_targets(vitals.hints);
   const std::shared_ptr<const cluster::View> view = instruments.metadata.view();
+  if (has_unrepaired_file(instruments, vitals.storage))
+    for (ring::Arc arc = 0; arc < view->ring().arc_count(); ++arc)
+      findings.shards[""].failing.insert(arc);  // the file may have keys of any arc
   const strong::Report report = instruments.shards();
   for (const strong::ReplicaReport& replica : report.replicas) {
     ShardFindings& found = findings.shards[replica.bucket];
@@ -72,6 +81,15 @@ MemberFindings own_findings(const Instruments& instruments, const HintsOwed& hin
 }
 
 }  // namespace
+
+std::set<std::string> overdue_targets(const HintsOwed& hints) {
+  constexpr double hint_overdue_seconds = 5;
+  std::set<std::string> names;
+  for (const auto& [name, target] : hints.targets)
+    if (target.count > 0 && (hints.paused || target.oldest_seconds >= hint_overdue_seconds))
+      names.insert(name);
+  return names;
+}
 
 Recorder::Recorder(const Instruments& instruments, Loop& loop, NodeDocuments& documents)
     : instruments_(instruments), loop_(loop), documents_(documents) {
@@ -151,10 +169,11 @@ void Recorder::look_at_storage(const strong::Report& shards) {
   vitals_.storage_problem = full_ticks_ >= window ? problem : std::string();
   vitals_.storage = instruments_.storage();
   if (!vitals_.storage.writes.text.empty()) vitals_.storage_problem = vitals_.storage.writes.text;
+  const bool heals =
+      vitals_.storage.rebuilding > 0 && !has_unrepaired_file(instruments_, vitals_.storage);
   if (const StorageIssue& corruption = vitals_.storage.corruption; !corruption.text.empty())
-    vitals_.faults.push_back(
-        {vitals_.storage.rebuilding > 0 ? "storage_rebuilding" : "storage_corrupt",
-         "has corrupt data: " + corruption.text, corruption.remedy});
+    vitals_.faults.push_back({heals ? "storage_rebuilding" : "storage_corrupt",
+                              "has corrupt data: " + corruption.text, corruption.remedy});
 }
 
 void Recorder::look_at_regions() {
@@ -257,7 +276,7 @@ void Recorder::add_row() {
 Task<std::string> Recorder::tell_vitals(DocumentRequest) const {
   DocumentRequest request{"trust"};
   const Result<std::string> trust = co_await documents_.own(std::move(request));
-  const MemberFindings findings = own_findings(instruments_, vitals_.hints, loop_.clock().now());
+  const MemberFindings findings = own_findings(instruments_, vitals_, loop_.clock().now());
   if (!trust) co_return vitals_json(vitals_, "{}", findings);
   co_return vitals_json(vitals_, *trust, findings);
 }

@@ -9,9 +9,13 @@
 
 #include <deque>
 #include <memory>
+#include <set>
 #include <string>
 
 namespace ouro::api {
+
+/// The nodes whose hints are paused, or have been pending for some seconds.
+std::set<std::string> overdue_targets(const HintsOwed& hints);
 
 /// Lives on one data loop of the node. Borrows its parts.
 class Recorder {

@@ -150,8 +150,7 @@ Steps<Outcome<Page>> scan_list_page(const Rows& rows, const PageCall& request,
   }
 }
 
-/// The outline has checked the owner, the lease and the expiry of each key. A fetch that is late
-/// ends once it has `items_max` values, unless that is 0.
+/// The outline has checked the owner, the lease and the expiry of each key.
 Steps<Outcome<Page>> fetch_page_values(const Rows& rows, const PageCall& request,
                                        const PageSource& source, const StepTimer& timer) {
   const Outcome<RowProjection> project = projection_of(request);
@@ -163,8 +162,7 @@ Steps<Outcome<Page>> fetch_page_values(const Rows& rows, const PageCall& request
   for (const std::string& key : request.keys) values.add(row_key(RowKind::key, key), {});
   for (const std::string& key : request.keys) {
     if (values.between_groups() && timer.step_is_over()) {
-      if (request.items_max != 0 && page.items.size() >= request.items_max && timer.is_late())
-        break;
+      if (request.items_max == partial_fetch && !page.items.empty() && timer.is_late()) break;
       co_await end_of_step;
     }
     const Result<SharedBytes> stored = next_whole_row(values);

@@ -6,11 +6,14 @@
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
+#include <cstdint>
 
 namespace ouro::strong {
 
 /// An outline contains the values up to this size, which are not worth a second round.
 constexpr std::size_t outlined_value_size_max = 256;
+/// The PageCall::items_max of a fetch that may end early. Release 0.6.0 sends 0 or 2.
+constexpr std::uint32_t partial_fetch = 1;
 
 /// The items to ask of a shard that is expected to have `mean` of a page's. Hashing gives that
 /// number a Poisson distribution, so this adds three standard deviations, and one item that shows

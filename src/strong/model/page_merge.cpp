@@ -163,7 +163,8 @@ std::vector<PageMerge::Ask> PageMerge::fetches() {
     PageCall& call = round.emplace_back(ask(place, PageStep::fetch)).call;
     call.range = {};
     // The page of a table is filled in any case, so a short fetch would only add rounds.
-    call.items_max = call.tables.empty() ? 1 : 0;
+    const bool of_table = call.index ? call.index->query.empty() : !call.tables.empty();
+    call.items_max = of_table ? 0 : partial_fetch;
     if (call.index) call.index = IndexRange{.query = call.index->query};
     for (const Listed* const item : streams_[place].fetching) call.keys.push_back(item->key);
   }

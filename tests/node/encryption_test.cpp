@@ -91,6 +91,7 @@ TEST_CASE("a node with a slow disk reports whether it encrypts, but no old figur
     t.cluster.machine(n1).lane_timing() = {1s, 1s};
     CHECK(t.first.says("/v1/encryption", encrypts ? R"("enabled":true)" : R"("enabled":false)"));
     CHECK(t.first.says("/v1/encryption", R"("stale":true)"));
+    CHECK(t.first.says("/v1/encryption", R"("rewrite":"idle")"));
     CHECK_FALSE(t.first.says("/v1/encryption", "outdated_files"));
   }
 }

@@ -41,9 +41,12 @@ std::string encryption_json(const EncryptionStatus& status) {
 }
 
 std::string stale_encryption_json(const EncryptionStatus& status) {
-  return dump_json(Json{{"stale", true},
-                        {"error", "its disk is too busy to list its files in time"},
-                        {"enabled", !status.active_key.empty()}});
+  Json document = Json::parse(encryption_json(status));
+  for (const char* const scanned : {"keys", "outdated_files", "outdated_bytes"})
+    document.erase(scanned);
+  document["stale"] = true;
+  document["error"] = "its disk is too busy to list its files in time";
+  return dump_json(document);
 }
 
 }  // namespace ouro::api

@@ -72,6 +72,7 @@ api_hot = {
     'http/value_meta.cpp',
     'http/meter.cpp',
     'monitoring/vitals/http_counts.cpp',
+    'monitoring/vitals/readings.cpp',
   ),
   'api_query': files(
     'backup/ordinary_records.cpp',
@@ -191,7 +192,6 @@ api_cold = {
     'monitoring/vitals/history.cpp',
     'monitoring/vitals/history_copies.cpp',
     'monitoring/vitals/observatory.cpp',
-    'monitoring/vitals/readings.cpp',
     'monitoring/vitals/recorder.cpp',
     'monitoring/vitals/startup_handler.cpp',
     'monitoring/vitals/tls_faults.cpp',

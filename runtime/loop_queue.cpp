@@ -61,7 +61,6 @@ struct LoopQueue::State : std::enable_shared_from_this<State> {
       return post_to(executor, Wakeup(*this));
     }
     const Instant now = clock.now();
-    if (std::exchange(tenant_changed, false)) shared_until = now + sharing_time;
     shared = now < shared_until;
     inline_steps = 0;
     const Duration spent = run_turn(now);
@@ -98,8 +97,8 @@ struct LoopQueue::State : std::enable_shared_from_this<State> {
   WorkTracker tracker;
   Duration longest_wait{};
   WorkClass last_tenant = WorkClass::none;
+  Instant last_used = Instant::min();  // by that tenant
   Instant shared_until = Instant::min();
-  bool tenant_changed = false;  // since the last turn
   bool shared = false;
   bool scheduled = false;  // a Wakeup is on its way or running
   unsigned polls_left = 0;
@@ -114,8 +113,10 @@ bool LoopQueue::try_inline(StepSize size) {
   const WorkClass of = current_work_class;
   if (of == WorkClass::none || !state.options.fair) return true;
   if (!is_tenant(of)) return false;
-  if (of != state.last_tenant && std::exchange(state.last_tenant, of) != WorkClass::none)
-    state.shared = state.tenant_changed = true;
+  if (std::exchange(state.last_tenant, of) != of)
+    state.shared_until = state.last_used + sharing_time;
+  state.last_used = state.clock.now();
+  state.shared = state.last_used < state.shared_until;
   if (state.step_time != Duration()) return false;
   if (!state.shared && state.steps.empty()) return true;
   if (size == StepSize::large || state.inline_steps == inline_steps_per_turn || has_backlog())

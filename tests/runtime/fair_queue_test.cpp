@@ -112,6 +112,14 @@ TEST_CASE("large steps wait only while a loop is shared, and no step passes its 
   CHECK(loop.runs_inline(heavy));
 }
 
+TEST_CASE("a tenant that follows an idle one has the loop to itself", "[fair]") {
+  Looped loop;
+  CHECK(loop.runs_inline(light));
+  loop.scheduler.run_for(2s);
+  CHECK(loop.runs_inline(heavy));
+  CHECK_FALSE(loop.runs_inline(light));
+}
+
 TEST_CASE("a mark waits for the earlier steps of all classes, and not for later ones", "[fair]") {
   Looped loop;
   loop.queue.set_step_time(10ms);

@@ -52,6 +52,7 @@ TEST_CASE("a request spans its operations, and is named after the slowest") {
 
 TEST_CASE("a client that polls an empty bucket causes few further reads") {
   Bench bench;
+  bench.peers.all_there = true;  // otherwise no bucket is called empty
   for (int i = 0; i < 100; ++i) bench.ask(HttpMethod::get, "/v1/kv/jobs");
   CHECK(bench.lister.asked.size() == 110);
 }

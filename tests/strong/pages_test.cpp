@@ -216,7 +216,8 @@ TEST_CASE("a late fetch shortens a page, except for a table or a node of 0.6.0",
         const StepTimer& timer = ask.call.step == PageStep::fetch ? always_late : untimed;
         responses.emplace_back(*scan_page(rows, ask.call, source, timer).finish());
       }
-      REQUIRE_FALSE(merge.take(std::move(responses)));
+      const auto failure = merge.take(std::move(responses));
+      REQUIRE_FALSE(failure);
     }
     return std::move(merge).finish().listing;
   };

@@ -19,6 +19,7 @@ CACHE = pathlib.Path(os.environ.get("OURO_DEPLOY_CACHE", pathlib.Path.home() / "
 WORK = pathlib.Path(os.environ.get("OURO_DEPLOY_WORK", "/nonexistent"))
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 SERIAL = itertools.count(1)
+DEBIAN_12, DEBIAN_13 = "bookworm", "trixie"
 
 
 def run(*command, check=True, timeout=1800, **options):
@@ -59,16 +60,24 @@ def build_packages():
     return output
 
 
-def debian():
-    """The layers of a minimal Debian 12: the required packages and apt."""
-    base = CACHE / "bookworm"
-    if not base.exists():
+def cached_root(name, release, packages=(), adjust=None):
+    """A Debian root with the required packages, apt and `packages`, created once. `adjust` is given its path then."""
+    root = CACHE / name
+    if not root.exists():
         CACHE.mkdir(parents=True, exist_ok=True)
-        partial = CACHE / "bookworm.partial"
+        partial = CACHE / f"{name}.partial"
         shutil.rmtree(partial, ignore_errors=True)
-        run("unshare", "--mount", "mmdebstrap", "--quiet", "--mode=root", "--variant=minbase", "bookworm", partial)
-        partial.rename(base)
-    return [base]
+        run("unshare", "--mount", "mmdebstrap", "--quiet", "--mode=root", "--variant=minbase",
+            "--dpkgopt=force-unsafe-io", *(f"--include={package}" for package in packages), release, partial)
+        if adjust:
+            adjust(partial)
+        partial.rename(root)
+    return root
+
+
+def debian(release=DEBIAN_12):
+    """The layers of a minimal Debian."""
+    return [cached_root(release, release)]
 
 
 class Root:
@@ -130,6 +139,13 @@ class Root:
 
     def install(self, *packages):
         self.shell(f"apt-get update && apt-get install -y --no-install-recommends {' '.join(packages)}")
+
+    def add_repository(self, owner):
+        """Creates /srv/ouro.git with the checkout's last commit."""
+        repository = self.file("/srv/ouro.git")
+        run("git", "init", "--quiet", "--bare", "--initial-branch=main", repository)
+        run("git", "-c", "safe.directory=*", "-C", CHECKOUT, "push", "--quiet", repository, "HEAD:refs/heads/main")
+        self.shell(f"chown -R {owner} /srv/ouro.git")
 
 
 class Process:
@@ -211,5 +227,7 @@ def main():
         unittest.main(verbosity=2)
     # The directory is deleted from outside the mount namespace, where nothing is mounted in it.
     with tempfile.TemporaryDirectory(prefix="ouro-deploy-", dir="/var/tmp") as work:
-        isolated = ["unshare", "--mount", "--pid", "--kill-child", "--mount-proc", sys.executable, "-B", *sys.argv]
+        # Bash stays as process 1, because it reaps orphans.
+        isolated = ["unshare", "--mount", "--pid", "--kill-child", "--mount-proc", "bash", "-c", '"$@"; exit', "init",
+                    sys.executable, "-B", *sys.argv]
         sys.exit(subprocess.run(isolated, env={**os.environ, "OURO_DEPLOY_WORK": work}, check=False).returncode)

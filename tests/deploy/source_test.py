@@ -55,12 +55,9 @@ class Source(unittest.TestCase):
         root.install("git", "curl")
         root.shell('. /mnt/packages.sh; build_packages "$(system_name)" | ensure_packages')
         cls.root = root = Root(root.freeze(), Host())
-        repository = root.file("/srv/ouro.git")
-        run("git", "init", "--quiet", "--bare", "--initial-branch=main", repository)
-        run("git", "-c", "safe.directory=*", "-C", CHECKOUT, "push", "--quiet", repository, "HEAD:refs/heads/main")
         clone = shlex.quote(str(CHECKOUT))
-        root.shell(f"useradd --create-home builder; chmod a+x /root; install -d -o builder {clone};"
-                   " chown -R builder /srv/ouro.git")
+        root.shell(f"useradd --create-home builder; chmod a+x /root; install -d -o builder {clone}")
+        root.add_repository("builder")
         cls.environment = {"HOME": HOME, "CCACHE_STATSLOG": STATS_LOG,
                            **{name: value for name, value in os.environ.items() if name.startswith(("LANG", "LC_"))}}
         cache = pathlib.Path(run("ccache", "--get-config", "cache_dir").stdout.strip())

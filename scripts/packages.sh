@@ -87,6 +87,7 @@ web_packages() {
 # Prints "package reason" lines: what the tests of packaging and deployment need.
 deploy_packages() {
   echo "mmdebstrap creates a minimal Debian root"
+  echo "buildah builds the container image"
   echo "lintian checks the Debian package"
   echo "iproute2 creates network namespaces"
 }

@@ -1,8 +1,13 @@
 # From the root of the repository: docker build -f deploy/Dockerfile -t ouro:0.7.0 .
+#
+# To compile nothing, give a directory with a finished Debian package as the context, and name the file:
+#   docker build -f deploy/Dockerfile -t ouro:0.7.0 --build-arg PACKAGE=ouro_0.7.0_amd64.deb build/packages
 FROM debian:12-slim AS build
+ARG PACKAGE=""
 WORKDIR /src
 COPY . .
-RUN scripts/package --output /packages
+RUN if [ -n "$PACKAGE" ]; then install -D -m 644 "$PACKAGE" /packages/ouro_finished.deb; \
+    else scripts/package --output /packages; fi
 
 FROM debian:12-slim
 # The user has a fixed id, which Kubernetes needs for runAsNonRoot and fsGroup. A new Docker volume

@@ -4,10 +4,11 @@ import graphlib
 import json
 import re
 import shlex
+import shutil
 import unittest
 
 import sandbox
-from image import Container, docker_volume
+from image import Container, Image, docker_volume
 from sandbox import Host
 
 
@@ -85,6 +86,22 @@ class Compose(unittest.TestCase):
         sandbox.wait_until(lambda: container.run(probe, check=False).returncode == 0, process.output)
         outside = Container(self.hosts["n2"]).run([*probe, f"--node={self.hosts['n1'].address}:7070"], check=False)
         self.assertNotEqual(outside.returncode, 0)
+
+
+class Dockerfile(unittest.TestCase):
+    def test_by_default_it_packages_the_source_without_builds_and_keys(self):
+        # scripts/package is replaced, so that nothing is compiled.
+        context = sandbox.new_directory("context")
+        shutil.copy(sandbox.CHECKOUT / ".dockerignore", context)
+        files = {"scripts/package": '#!/bin/sh\nmkdir "$2" && find . -type f > "$2/sources"\n', "src/main.cpp": "",
+                 "build/ouro": "", "ouro-security/ca.crt": "", "deploy/master.key": "", "deploy/admin.token": ""}
+        for name, text in files.items():
+            (context / name).parent.mkdir(exist_ok=True)
+            (context / name).write_text(text)
+        (context / "scripts/package").chmod(0o755)
+        (root,) = Image(context, "--target=build").layers
+        self.assertEqual(sorted((root / "packages/sources").read_text().split()),
+                         ["./.dockerignore", "./scripts/package", "./src/main.cpp"])
 
 
 if __name__ == "__main__":

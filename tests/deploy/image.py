@@ -1,38 +1,46 @@
-"""Stands in for a container engine: builds the last stage of deploy/Dockerfile, and runs commands in the result."""
+"""Builds deploy/Dockerfile with buildah, and runs commands in the image as a container engine would."""
 import functools
 import json
 import os
-import re
+import pathlib
 
 import sandbox
 from sandbox import Root
 
+DOCKERFILE = sandbox.CHECKOUT / "deploy/Dockerfile"
+
+
+def buildah(*arguments):
+    """Returns its output. Its images are private to this run."""
+    store = sandbox.WORK / "buildah"
+    return sandbox.run("buildah", "--root", store / "images", "--runroot", store / "run", "--storage-driver=overlay",
+                       *arguments, env={**os.environ, "TMPDIR": str(sandbox.WORK)}).stdout.strip()
+
+
+@functools.cache
+def create_base_image():
+    """A minimal Debian 12 takes the name of the Dockerfile's base, so that no registry is needed."""
+    container = buildah("from", "scratch")
+    buildah("add", container, *sandbox.debian(), "/")
+    buildah("config", "--env", f"PATH={sandbox.PATH}", container)
+    buildah("commit", "--rm", container, "debian:12-slim")
+
 
 class Image:
-    """Executes the stage's instructions in a minimal Debian 12. The first stage is replaced by scripts/package."""
+    """`layers` has its files, and `config` its settings, with the names of the OCI image format."""
 
-    def __init__(self):
-        text = re.sub(r"^#.*\n|\\\n", "", (sandbox.CHECKOUT / "deploy/Dockerfile").read_text(), flags=re.M)
-        self.environment, self.settings = {}, {}
-        root = Root(sandbox.debian())
-        for line in filter(None, text.split("\nFROM debian:12-slim\n")[1].splitlines()):
-            instruction, rest = line.split(maxsplit=1)
-            if instruction == "RUN":
-                target, script = re.fullmatch(r"--mount=from=build,source=/packages,target=(\S+)(.*)", rest).groups()
-                root.mount(sandbox.build_packages(), target, read_only=True)
-                sandbox.run(*root.command(["sh", "-c", script]))
-            elif instruction == "ENV":
-                self.environment.update([rest.split("=", 1)])
-            elif instruction in ("USER", "WORKDIR", "EXPOSE", "ENTRYPOINT", "CMD"):
-                self.settings[instruction] = json.loads(rest) if rest.startswith("[") else rest
-            else:
-                raise AssertionError(f"{instruction} is not emulated")
-        self.layers = root.freeze()
+    def __init__(self, context, *options):
+        create_base_image()
+        self.name = f"ouro-{next(sandbox.SERIAL)}"
+        buildah("build", "--isolation=chroot", "--pull-never", "--format=docker", "--file", DOCKERFILE,
+                "--tag", self.name, *options, context)
+        self.config = json.loads(buildah("inspect", "--type=image", self.name))["OCIv1"]["config"]
+        self.layers = [pathlib.Path(buildah("mount", buildah("from", "--pull-never", self.name)))]
 
 
 @functools.cache
 def image():
-    return Image()
+    return Image(sandbox.build_packages(), f"--build-arg=PACKAGE={sandbox.deb().name}")
 
 
 class Container:
@@ -40,16 +48,16 @@ class Container:
 
     def __init__(self, host, volumes=(), environment=None, user=None):
         self.root = Root(image().layers, host)
-        self.environment = {**image().environment, **(environment or {})}
-        self.user = user or image().settings["USER"]
+        self.environment = {**dict(pair.split("=", 1) for pair in image().config["Env"]), **(environment or {})}
+        self.user = user or image().config["User"]
         for directory, target, read_only in volumes:
             self.root.mount(directory, target, read_only)
         self.root.make_read_only()
 
     def command(self, arguments=None, entrypoint=None):
-        settings = image().settings
-        line = (entrypoint or settings["ENTRYPOINT"]) + (arguments or ([] if entrypoint else settings["CMD"]))
-        return self.root.command(line, self.user, settings["WORKDIR"], self.environment)
+        config = image().config
+        line = (entrypoint or config["Entrypoint"]) + (arguments or ([] if entrypoint else config["Cmd"]))
+        return self.root.command(line, self.user, config["WorkingDir"], self.environment)
 
     def run(self, arguments=None, entrypoint=None, check=True):
         return sandbox.run(*self.command(arguments, entrypoint), check=check)

@@ -60,6 +60,14 @@ def build_packages():
     return output
 
 
+def deb():
+    return next(build_packages().glob("*.deb"))
+
+
+def tarball():
+    return next(build_packages().glob("*.tar.gz"))
+
+
 def cached_root(name, release, packages=(), adjust=None):
     """A Debian root with the required packages, apt and `packages`, created once. `adjust` is given its path then."""
     root = CACHE / name
@@ -113,6 +121,10 @@ class Root:
         else:
             self.write(target, "")
         run("mount", "--bind", "-o", "ro" if read_only else "rw", source, self.file(target))
+
+    def copy_in(self, source, target):
+        self.file(target).parent.mkdir(parents=True, exist_ok=True)
+        run("cp", "--recursive", "--no-preserve=mode", source, self.file(target))
 
     def make_read_only(self):
         run("mount", "-o", "remount,bind,ro", self.path)
@@ -168,13 +180,14 @@ class Process:
 class Host:
     """A network namespace with only a loopback interface, until a Switch connects it."""
 
-    def __init__(self, hosts_file=None):
+    def __init__(self, hosts_file=None, pid=None):
+        """With `pid`, it is the namespace of that process."""
         self.name, self.address = f"host{next(SERIAL)}", None
         self.namespace = f"/run/netns/{self.name}"
         self.hosts_file = hosts_file or new_directory("hosts") / "hosts"
         if not hosts_file:
             self.hosts_file.write_text("127.0.0.1 localhost\n")
-        run("ip", "netns", "add", self.name)
+        run("ip", "netns", *(["attach", self.name, pid] if pid else ["add", self.name]))
         self.ip("link", "set", "lo", "up")
 
     def ip(self, *arguments):
@@ -193,8 +206,8 @@ class Switch:
         self.bridge.ip("link", "add", "switch", "type", "bridge")
         self.bridge.ip("link", "set", "switch", "up")
 
-    def connect(self, number):
-        host = Host(self.bridge.hosts_file)
+    def connect(self, number, pid=None):
+        host = Host(self.bridge.hosts_file, pid)
         host.address = f"10.0.0.{number}"
         self.bridge.ip("link", "add", host.name, "type", "veth", "peer", "name", "eth0", "netns", host.name)
         self.bridge.ip("link", "set", host.name, "master", "switch", "up")
@@ -211,10 +224,25 @@ class Switch:
 def walk_through_readme(root, program):
     """Runs the examples of the README and the tutorial as an ordinary user. The root needs python3 and curl."""
     for name in ("README.md", "docs", "tests/integration"):
-        root.mount(CHECKOUT / name, f"/opt/checkout/{name}", read_only=True)
+        root.copy_in(CHECKOUT / name, f"/opt/checkout/{name}")
     root.shell("python3 -B /opt/checkout/tests/integration/readme_test.py"
                " Readme.test_the_readme_and_the_tutorial_do_what_they_show",
                user="nobody:nogroup", directory="/tmp", environment={"OURO_BINARY": program})
+
+
+def cgroup_of(work):
+    """The parent of one run's cgroups, below the caller's own in the unified hierarchy. It may not exist yet."""
+    unified = run("findmnt", "--first-only", "--noheadings", "--output=TARGET", "--types=cgroup2", check=False)
+    own = re.search(r"^0::(.*)", pathlib.Path("/proc/self/cgroup").read_text(), re.M)
+    return pathlib.Path(unified.stdout.strip() + own[1]) / work.name if unified.stdout and own else None
+
+
+def remove_cgroup(cgroup):
+    """Waits until its processes have exited."""
+    if cgroup and cgroup.exists():
+        wait_until(lambda: "populated 0" in (cgroup / "cgroup.events").read_text(), lambda: f"{cgroup} is in use")
+        for directory, _, _ in os.walk(cgroup, topdown=False):
+            os.rmdir(directory)
 
 
 def main():
@@ -230,4 +258,7 @@ def main():
         # Bash stays as process 1, because it reaps orphans.
         isolated = ["unshare", "--mount", "--pid", "--kill-child", "--mount-proc", "bash", "-c", '"$@"; exit', "init",
                     sys.executable, "-B", *sys.argv]
-        sys.exit(subprocess.run(isolated, env={**os.environ, "OURO_DEPLOY_WORK": work}, check=False).returncode)
+        try:
+            sys.exit(subprocess.run(isolated, env={**os.environ, "OURO_DEPLOY_WORK": work}, check=False).returncode)
+        finally:
+            remove_cgroup(cgroup_of(pathlib.Path(work)))

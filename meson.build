@@ -69,10 +69,13 @@ endif
 
 # What the system does not have comes from subprojects/*.wrap, but for Boost, which has no wrap.
 wrapped = ['default_library=static', 'warning_level=0', 'werror=false']
+# Only glibc, OpenSSL and libcurl stay shared, so that one program runs on several distributions. Where
+# the system has no static archive of a library, Meson takes the shared one. Sanitizers need shared runtimes.
+linked_in = {'static': get_option('b_sanitize') == 'none' and not meson.is_subproject()}
 boost = dependency('boost', version: '>=1.81').as_system()
 threads = dependency('threads')
-xxhash = dependency('libxxhash', default_options: wrapped + ['cli=false'])
-lz4 = dependency('liblz4', default_options: wrapped)
+xxhash = dependency('libxxhash', default_options: wrapped + ['cli=false'], kwargs: linked_in)
+lz4 = dependency('liblz4', default_options: wrapped, kwargs: linked_in)
 json = dependency('nlohmann_json', default_options: wrapped)
 # No wrap: who builds without a package manager still wants its system's security updates.
 libcrypto = dependency('libcrypto', version: '>=3.0')
@@ -108,14 +111,20 @@ cli11 = dependency('CLI11', default_options: wrapped)
 toml = dependency('tomlplusplus', default_options: wrapped)
 fmt = dependency('fmt', default_options: wrapped)
 spdlog = dependency('spdlog', default_options: wrapped)
-zlib = dependency('zlib', default_options: wrapped)
-zstd = dependency('libzstd', default_options: wrapped)
+zlib = dependency('zlib', default_options: wrapped, kwargs: linked_in)
+zstd = dependency('libzstd', default_options: wrapped, kwargs: linked_in)
 libssl = dependency('libssl', version: '>=3.0')
-icu = dependency('icu-uc', version: '>=72')
-expat = dependency('expat', version: '>=2.4')
+icu = dependency('icu-uc', version: '>=72', kwargs: linked_in)
+expat = dependency('expat', version: '>=2.4', kwargs: linked_in)
 # A quarter of the instructions of a PUT were glibc's malloc and free. Sanitizers bring their own.
-allocator = dependency(get_option('b_sanitize') == 'none' ? 'libtcmalloc_minimal' : '', required: false)
+allocator = dependency(get_option('b_sanitize') == 'none' ? 'libtcmalloc_minimal' : '', required: false, kwargs: linked_in)
+# A shared C++ library would load a second copy of the C++ runtime.
+static_runtime = linked_in['static'] and compiler.has_link_argument('-static-libstdc++')
+foreach name : ['icuuc'] + (allocator.found() ? ['tcmalloc_minimal'] : [])
+  static_runtime = static_runtime and compiler.find_library(name, static: true, required: false).found()
+endforeach
 
+subdir('src/libraries')
 subdir('ring')
 subdir('runtime')
 subdir('net')
@@ -123,7 +132,11 @@ subdir('sim')
 subdir('web')
 subdir('src')
 
-ouro = executable('ouro', 'src/cli/main.cpp', link_whole: hot_libraries, dependencies: [allocator, cli, fmt], install: true)
+# The system's libcurl and OpenSSL must call the system's zlib and zstd, and not the copies in the program.
+ouro_link_args = ['-Wl,--build-id', '-Wl,--exclude-libs=libz.a:libzstd.a:libexpat.a']
+ouro_link_args += static_runtime ? ['-static-libstdc++', '-static-libgcc'] : []
+ouro = executable('ouro', 'src/cli/main.cpp', link_whole: hot_libraries, link_args: ouro_link_args,
+  dependencies: [allocator, cli, fmt], install: true)
 # Manual pages and completion are made of the tree of commands; a test holds this list against it.
 if meson.can_run_host_binaries() and get_option('b_sanitize') == 'none'
   plain = {'OURO_NODE': ''}  # which the pages would tell as the default

@@ -31,6 +31,7 @@ LAYERS = {
     "runtime": Layer(("base",), ASIO, ((r"frame_compression", ("lz4",)),)),
     "net": Layer(("base", "runtime"), ("boost/", "curl/", "openssl/")),
     "sim": Layer(("base", "runtime"), ASIO),
+    "src/libraries": Layer(others=("fmt/", "spdlog/", "toml++/")),
     "src/json": Layer(("base",), ("boost/container/small_vector.hpp",)),
     "src/raft": Layer(("base", "engine", "runtime"), ASIO),
     "src/cluster": Layer(CORE + ("src/raft",), ASIO + ("fmt/", "boost/container/small_vector.hpp")),

@@ -1,0 +1,3 @@
+// The library of toml++.
+#define TOML_IMPLEMENTATION
+#include <toml++/toml.h>

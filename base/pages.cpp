@@ -1,6 +1,7 @@
 #include "base/pages.hpp"
 
 #include <sys/mman.h>
+#include <unistd.h>
 #include <cstdint>
 #include <limits>
 #include <new>
@@ -34,9 +35,14 @@ char* map_aligned(std::size_t size) {
 
 }  // namespace
 
+std::size_t Pages::page_bytes() noexcept {
+  static const auto bytes = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
+  return bytes;
+}
+
 Pages::Pages(std::size_t size, Kind kind) {
   if (size > std::numeric_limits<std::size_t>::max() / 2) throw std::bad_alloc();
-  size_ = (size + page_bytes - 1) / page_bytes * page_bytes;
+  size_ = (size + page_bytes() - 1) / page_bytes() * page_bytes();
   if (kind == Kind::normal || size_ < huge_page_bytes) {
     data_ = map(size_);
     return;

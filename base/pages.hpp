@@ -11,11 +11,12 @@ namespace ouro {
 /// system calls and the faults of its pages.
 class Pages {
  public:
-  /// `normal` commits 4 KiB at a time. `huge` begins at a multiple of 2 MiB and asks for huge
+  /// `normal` commits a page at a time. `huge` begins at a multiple of 2 MiB and asks for huge
   /// pages, which make random access far cheaper; then each first touch commits 2 MiB, and what is
   /// left at the end beyond a multiple of 2 MiB is in normal pages.
   enum class Kind { normal, huge };
-  static constexpr std::size_t page_bytes = 4096;
+  /// The size of the system's normal pages: 4 KiB on x86, and up to 64 KiB on arm64.
+  static std::size_t page_bytes() noexcept;
   static constexpr std::size_t huge_page_bytes = std::size_t{2} << 20;
 
   Pages() = default;

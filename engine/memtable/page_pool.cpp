@@ -9,7 +9,7 @@ namespace {
 
 // Also where the system has no huge page to give and serves normal ones.
 void touch(Pages& pages) {
-  for (std::size_t at = 0; at < pages.size(); at += Pages::page_bytes) {
+  for (std::size_t at = 0; at < pages.size(); at += Pages::page_bytes()) {
     volatile char* const byte = pages.data() + at;
     *byte = 0;
   }

@@ -1,5 +1,6 @@
 #include "net/disk/mapped_tail.hpp"
 
+#include "base/pages.hpp"
 #include "net/os/fault_guard.hpp"
 
 #include <sys/mman.h>
@@ -10,7 +11,6 @@
 namespace ouro::net {
 namespace {
 
-constexpr std::uint64_t page_bytes = 4096;
 // Mapping costs about as much as ten writes, and the zeros that a crash leaves are read back once.
 constexpr std::uint64_t window_bytes = 1024 * 1024;
 
@@ -34,6 +34,7 @@ bool MappedTail::append(int file, std::uint64_t offset, std::uint64_t allocated,
 bool MappedTail::move_to(int file, std::uint64_t offset, std::uint64_t allocated) {
   if (refused_) return false;
   unmap();
+  const std::uint64_t page_bytes = Pages::page_bytes();
   const std::uint64_t begin = offset / page_bytes * page_bytes;
   const std::uint64_t end = std::min(begin + window_bytes, allocated / page_bytes * page_bytes);
   if (end <= offset) return false;

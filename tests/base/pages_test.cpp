@@ -18,12 +18,12 @@ bool all_zero(const Pages& pages) {
 
 TEST_CASE("pages are zeroed, whole and writable to their end") {
   for (const Pages::Kind kind : {Pages::Kind::normal, Pages::Kind::huge}) {
-    for (const std::size_t size :
-         {std::size_t{1}, Pages::page_bytes, Pages::huge_page_bytes, Pages::huge_page_bytes + 1}) {
+    for (const std::size_t size : {std::size_t{1}, Pages::page_bytes(), Pages::huge_page_bytes,
+                                   Pages::huge_page_bytes + 1}) {
       CAPTURE(size);
       const Pages pages(size, kind);
       CHECK(pages.size() >= size);
-      CHECK(pages.size() < size + Pages::page_bytes);
+      CHECK(pages.size() < size + Pages::page_bytes());
       CHECK(all_zero(pages));
       std::memset(pages.data(), 1, pages.size());
     }

@@ -8,6 +8,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <fstream>
 
@@ -72,7 +73,9 @@ Resources process_resources(const std::string& directory) {
   struct statvfs disk {};
   if (::statvfs(directory.c_str(), &disk) == 0) {
     found.disk_free = std::uint64_t{disk.f_bavail} * disk.f_frsize;
-    found.disk_total = std::uint64_t{disk.f_blocks} * disk.f_frsize;
+    // As in the percentage of df, blocks that are reserved for root count as neither used nor free.
+    const std::uint64_t used = disk.f_blocks - std::min(disk.f_blocks, disk.f_bfree);
+    found.disk_total = used * disk.f_frsize + found.disk_free;
   }
   return found;
 }

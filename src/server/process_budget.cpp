@@ -22,7 +22,14 @@ constexpr std::size_t watches_max = 20'000;
 
 std::size_t loop_count(const Config& config, const net::CgroupLimits& limits) {
   constexpr std::size_t loops_max = 256;
-  return config.loops.value_or(std::min(net::usable_cpus(limits), loops_max));
+  if (config.loops) return *config.loops;
+  const auto fits = [&config](std::size_t loops, std::uint64_t limit) {
+    const std::size_t engine_mib = node::engine_mib_within(limit, loops, config.memory_mib);
+    return node::plan_memory(engine_mib << 20, loops).process <= limit;
+  };
+  std::size_t loops = std::min(net::usable_cpus(limits), loops_max);
+  while (loops > 1 && limits.memory_bytes && !fits(loops, *limits.memory_bytes)) --loops;
+  return loops;
 }
 
 StorageThreads storage_threads(const Config& config, std::size_t loops) {

@@ -18,7 +18,7 @@
 
 namespace ouro::server {
 
-/// The setting `loops`, or one per usable CPU.
+/// The setting `loops`, or one per usable CPU, but no more than fit into the cgroup's memory limit.
 std::size_t loop_count(const Config& config, const net::CgroupLimits& limits);
 
 struct StorageThreads {

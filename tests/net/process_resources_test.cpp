@@ -2,6 +2,10 @@
 
 #include "tests/support/catch.hpp"
 
+#include <sys/statvfs.h>
+
+#include <cmath>
+
 namespace ouro::net::process_resources_test {
 namespace {
 
@@ -15,6 +19,16 @@ TEST_CASE("the system tells what this process uses and what its disk has left") 
   CHECK(has.disk_free > 0);
   CHECK(has.disk_total >= has.disk_free);
   CHECK(has.started > 0);
+}
+
+TEST_CASE("blocks that are reserved for root do not count as used") {
+  struct statvfs disk {};
+  REQUIRE(::statvfs("/tmp", &disk) == 0);
+  const Resources has = process_resources("/tmp");
+  const auto used = static_cast<double>((disk.f_blocks - disk.f_bfree) * disk.f_frsize);
+  // Other processes write meanwhile. ext4 reserves 5 %.
+  CHECK(std::abs(static_cast<double>(has.disk_total - has.disk_free) - used) <
+        0.02 * static_cast<double>(has.disk_total));
 }
 
 TEST_CASE("of a directory that is not there the disk is not known") {

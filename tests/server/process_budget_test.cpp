@@ -35,6 +35,20 @@ TEST_CASE("a cgroup limit neither raises the default memory nor overrides a sett
   CHECK(loop_count(Config(), container_of(256)) == 1);
 }
 
+TEST_CASE("the default loops fit the cgroup's memory limit, and are not lowered further") {
+  for (const std::uint64_t limit : {256U, 300U, 400U, 1024U, 64'000U}) {
+    CAPTURE(limit);
+    const net::CgroupLimits limits{.cpus = 64, .memory_bytes = limit << 20};
+    Config config;
+    const std::size_t loops = loop_count(config, limits);
+    fit_default_memory(config, limits);
+    CHECK(loop_count(config, limits) == loops);
+    CHECK(node::plan_memory(config.memory_mib << 20, loops).process <= limit << 20);
+    if (loops < net::usable_cpus(limits))
+      CHECK(node::plan_memory(limit / 8 << 20, loops + 1).process > limit << 20);
+  }
+}
+
 TEST_CASE("every line of the sample configuration is accepted when it is uncommented") {
   for (const Setting& setting : settings()) {
     const std::string line = toml_line(setting, setting.show(Config()));

@@ -153,7 +153,7 @@ void write_process(Exposition& out, const Vitals& vitals) {
   const Resources& has = vitals.resources;
   out.gauge("ouro_disk_free_bytes", "Available space on the data disk.");
   out.sample(number(has.disk_free));
-  out.gauge("ouro_disk_size_bytes", "Total size of the data disk.");
+  out.gauge("ouro_disk_size_bytes", "Size of the data disk, without blocks reserved for root.");
   out.sample(number(has.disk_total));
   out.gauge("ouro_memory_budget_bytes", "Memory budget of the storage engine.");
   out.sample(number(vitals.memory_budget));

@@ -1,6 +1,7 @@
 #include "net/io_world.hpp"
 
 #include "base/check.hpp"
+#include "net/os/crash_report.hpp"
 #include "net/os/thread_lane.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/reply.hpp"
@@ -50,6 +51,7 @@ Task<void> turn_away(PeerTransport& transport) {
 std::thread run_on_thread(IoLoop& loop, const std::string& name) {
   return std::thread([&loop, name]() noexcept {
     ::pthread_setname_np(::pthread_self(), name.c_str());
+    const SignalStack stack;
     loop.run();
   });
 }

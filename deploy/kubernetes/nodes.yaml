@@ -57,7 +57,7 @@ spec:
             - serve
             - --config=/etc/ouro/config/ouro.toml
             - --name=$(POD_NAME)
-            - --bind=0.0.0.0
+            - "--bind=::"  # IPv4 and IPv6
             - --advertise=$(POD_NAME).ouro-peer.$(POD_NAMESPACE).svc
             - --bootstrap-expect=3
             - --autopilot

@@ -27,9 +27,12 @@ std::string Stream::remote_address() const {
   IoError error;
   const auto endpoint = socket_.remote_endpoint(error);
   if (error) return {};
-  const std::string host = endpoint.address().to_string();
-  return (endpoint.address().is_v6() ? "[" + host + "]:" : host + ":") +
-         std::to_string(endpoint.port());
+  boost::asio::ip::address address = endpoint.address();
+  // A listener on :: sees IPv4 clients as ::ffff:10.0.0.1.
+  if (address.is_v6() && address.to_v6().is_v4_mapped())
+    address = make_address_v4(boost::asio::ip::v4_mapped, address.to_v6());
+  const std::string host = address.to_string();
+  return (address.is_v6() ? "[" + host + "]:" : host + ":") + std::to_string(endpoint.port());
 }
 
 std::string Stream::describe(const IoError& error) const {

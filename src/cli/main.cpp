@@ -3,6 +3,7 @@
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "client/sdk/warnings.hpp"
+#include "net/os/crash_report.hpp"
 #include "net/os/this_process.hpp"
 
 #include <nlohmann/json.hpp>
@@ -32,6 +33,7 @@ int run_command(const Action& action) try {
 
 int main(int count, char** words) {
   constexpr int standard_output = 1;
+  ouro::net::report_crashes();
   ouro::cli::want_colours(ouro::cli::is_terminal(standard_output) &&
                           ouro::net::environment("NO_COLOR").empty());
   ouro::sdk::process_warning_handler = ouro::cli::say_warning;

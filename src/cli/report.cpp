@@ -4,6 +4,7 @@
 #include "cli/process.hpp"
 #include "cli/terminal_text.hpp"
 #include "client/sdk/warnings.hpp"
+#include "net/os/journal.hpp"
 
 #include <fmt/format.h>
 
@@ -55,7 +56,13 @@ bool print_data(std::string_view bytes) {
 
 void clear_screen() { write_bytes(stdout, "\x1b[H\x1b[2J"); }
 
-void say(std::string_view line) { write_bytes(stderr, escaped(line) + "\n"); }
+void say(std::string_view line) {
+  using net::JournalPriority;
+  JournalPriority priority = JournalPriority::info;
+  if (line.starts_with("error: ") || line.starts_with("hint: ")) priority = JournalPriority::error;
+  if (line.starts_with("warning: ")) priority = JournalPriority::warning;
+  write_bytes(stderr, fmt::format("{}{}\n", net::journal_prefix(priority), escaped(line)));
+}
 
 void say_warning(std::string_view text) {
   static sdk::WarningFilter filter;

@@ -176,8 +176,9 @@ Task<Status> Control::wait_for_view(const bool& closing) {
     if (loop.clock().now() >= next_warning) {
       spdlog::warn(
           "msg=\"waiting for the cluster's metadata: check that the cluster has a leader and can "
-          "reach this node at its advertised address (--advertise)\" advertised={}",
-          address_text(own));
+          "reach this node at its advertised address (--advertise)\" advertised={} "
+          "no_response={:?}",
+          address_text(own), monitor_.failures().text());
       next_warning = loop.clock().now() + no_view_warning_interval;
     }
     co_await sleep_until(loop.clock(), loop.clock().now() + first_look);

@@ -5,6 +5,7 @@
 #include "cluster/state/state_view.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/bootstrap/probe.hpp"
+#include "node/bootstrap/prober.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -111,13 +112,16 @@ Task<Result<cluster::Welcome>> join_through(Loop& loop, std::vector<Seed> member
   wish.region = config.region;
   const Message request = own_request(cluster::MessageKind::join, wish, loop.clock());
   Error failure{ErrorCode::unreachable, "no member is known"};
+  ContactFailures failures;
   for (const Seed& member : members) {
     const Instant deadline = loop.clock().now() + contact_time;
     const auto reply = co_await loop.peers().introduce(member.host, member.port, request, deadline);
     Result<cluster::Welcome> welcome = reply ? cluster::decode_welcome(*reply) : reply.error();
     if (welcome || is_refusal(welcome.error().code)) co_return welcome;
     if (failure.code != ErrorCode::busy) failure = welcome.error();
+    failures.add(member, welcome.error());
   }
+  if (failure.code != ErrorCode::busy && !members.empty()) failure.message = failures.text();
   co_return failure;
 }
 

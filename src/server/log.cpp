@@ -1,6 +1,8 @@
 #include "server/log.hpp"
 
 #include "api/http/control_escapes.hpp"
+#include "net/os/crash_report.hpp"
+#include "net/os/journal.hpp"
 #include "runtime/log_tail.hpp"
 #include "server/async_output.hpp"
 
@@ -90,22 +92,30 @@ std::string printable_message(std::string_view message) {
 
 std::atomic<bool> log_as_json{false};
 
-std::string format_line(spdlog::log_clock::time_point at, std::string_view level,
+net::JournalPriority journal_priority(spdlog::level::level_enum level) {
+  if (level >= spdlog::level::err) return net::JournalPriority::error;
+  if (level == spdlog::level::warn) return net::JournalPriority::warning;
+  return level == spdlog::level::info ? net::JournalPriority::info : net::JournalPriority::debug;
+}
+
+std::string format_line(spdlog::log_clock::time_point at, spdlog::level::level_enum severity,
                         std::string_view pairs, std::uint64_t suppressed) {
+  const std::string_view priority = net::journal_prefix(journal_priority(severity));
+  const auto level = spdlog::level::to_string_view(severity);
   const auto ms = std::chrono::floor<std::chrono::milliseconds>(at.time_since_epoch()).count();
   const std::string time = fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}Z",
                                        fmt::gmtime(spdlog::log_clock::to_time_t(at)), ms % 1000);
   if (log_as_json.load()) {
     const std::string more = suppressed > 0 ? fmt::format(",\"suppressed\":{}", suppressed) : "";
-    return fmt::format("{{\"time\":\"{}\",\"level\":\"{}\",{}{}}}\n", time, level,
+    return fmt::format("{}{{\"time\":\"{}\",\"level\":\"{}\",{}{}}}\n", priority, time, level,
                        json_members(pairs), more);
   }
   const std::string more = suppressed > 0 ? fmt::format(" suppressed={}", suppressed) : "";
-  return fmt::format("time={} level={} {}{}\n", time, level, pairs, more);
+  return fmt::format("{}time={} level={} {}{}\n", priority, time, level, pairs, more);
 }
 
 std::string drop_notice(std::uint64_t count) {
-  return format_line(spdlog::log_clock::now(), "warning",
+  return format_line(spdlog::log_clock::now(), spdlog::level::warn,
                      fmt::format(R"(msg="log lines dropped" count={})", count), 0);
 }
 
@@ -133,8 +143,7 @@ class Sink final : public spdlog::sinks::base_sink<std::mutex> {
     const auto worst = static_cast<int>(LogLevel::error);
     const auto level_here = static_cast<LogLevel>(std::min(static_cast<int>(message.level), worst));
     process_log().add(static_cast<WallTime>(us), level_here, line);
-    const auto level = spdlog::level::to_string_view(message.level);
-    standard_error().write(format_line(message.time, {level.data(), level.size()}, line, left_out));
+    standard_error().write(format_line(message.time, message.level, line, left_out));
   }
   void flush_() override {}
 
@@ -160,7 +169,9 @@ Status print_audit_records(std::string_view lines) {
 }
 
 void print_fatal(const std::string& what) {
-  standard_error().write("error: " + api::escape_controls(what) + "\n");
+  standard_error().write(fmt::format("{}error: {}\n",
+                                     net::journal_prefix(net::JournalPriority::error),
+                                     api::escape_controls(what)));
 }
 
 void flush_log() {
@@ -174,6 +185,7 @@ std::uint64_t log_lines_dropped() { return standard_error().dropped(); }
 void change_log(const std::string& level, const std::string& format) {
   spdlog::default_logger()->set_level(spdlog::level::from_str(level == "warn" ? "warning" : level));
   log_as_json = format == "json";
+  net::report_crashes_as_json(log_as_json);
 }
 
 std::string json_members(std::string_view pairs) {

@@ -14,6 +14,7 @@ server = declare_dependency(
     'process_budget.cpp',
     'process_faults.cpp',
     'reload.cpp',
+    'reload_report.cpp',
     'secret_command.cpp',
     'node_config.cpp',
     'serve.cpp',

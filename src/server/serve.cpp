@@ -4,6 +4,7 @@
 #include "api/http/read_only.hpp"
 #include "api/http/version.hpp"
 #include "base/log_value.hpp"
+#include "cluster/state/rules.hpp"
 #include "net/http/http_server.hpp"
 #include "net/io_world.hpp"
 #include "net/os/port_check.hpp"
@@ -12,6 +13,7 @@
 #include "net/os/this_process.hpp"
 #include "net/peer/host_addresses.hpp"
 #include "node/autopilot/rejoin.hpp"
+#include "node/bootstrap/probe.hpp"
 #include "node/node.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/nursery.hpp"
@@ -30,6 +32,7 @@
 #include "server/process_budget.hpp"
 #include "server/process_faults.hpp"
 #include "server/reload.hpp"
+#include "server/reload_report.hpp"
 #include "server/service_manager.hpp"
 #include "server/settings.hpp"
 #include "server/span_export.hpp"
@@ -86,11 +89,12 @@ void print_now(const std::string& line) {
 /// A node in its world. All of it on loop 0.
 class Run {
  public:
-  Run(const ServeCommand& command, Config config, net::IoWorld& world, node::Node& node,
-      SpanExport& spans, ProcessBudget& budget, TlsService& tls, ServiceManager& manager,
-      StartupServer& startup, ProcessFaults& faults, api::CorsPolicy& cors)
+  Run(const ServeCommand& command, Config config, std::string address, net::IoWorld& world,
+      node::Node& node, SpanExport& spans, ProcessBudget& budget, TlsService& tls,
+      ServiceManager& manager, StartupServer& startup, ProcessFaults& faults, api::CorsPolicy& cors)
       : command_(command),
         config_(std::move(config)),
+        address_(std::move(address)),
         world_(world),
         node_(node),
         spans_(spans),
@@ -125,7 +129,7 @@ class Run {
   }
 
   /// Reads the configuration again, takes over what can change while a node runs, and tells both.
-  Task<std::string> reload() {
+  Task<Reload> reload() {
     const Result<Config> read = read_config(command_);
     Reload outcome;
     if (read) {
@@ -137,13 +141,20 @@ class Run {
       spdlog::info("msg=\"configuration reloaded\" {}", reload_text(outcome));
       const Status keys = co_await node_.reload_keys();
       if (!keys) outcome.error = "the master keys were not reloaded: " + keys.error().message;
+      if (const Status tls = tls_.reload(); !tls && keys)
+        outcome.error = "the TLS credentials were not reloaded: " + tls.error().message;
     } else {
       outcome.error = read.error().message;
       faults_.reloaded(outcome);
-      spdlog::warn(
+      spdlog::error(
           "msg=\"configuration reload failed; the previous settings remain in effect\" why={:?}",
           outcome.error);
     }
+    co_return outcome;
+  }
+
+  Task<std::string> reload_as_json() {
+    const Reload outcome = co_await reload();
     co_return reload_json(outcome);
   }
 
@@ -155,7 +166,10 @@ class Run {
   }
 
  private:
-  Task<void> reload_unasked() { static_cast<void>(co_await reload()); }
+  Task<void> reload_unasked() {
+    const Reload outcome = co_await reload();
+    reloads_.report(outcome.error);
+  }
 
   void fail_to_start(const Error& why) {
     if (!startup_.report_failure(why)) leave(why);
@@ -210,7 +224,7 @@ class Run {
       node_.answered(index, head, response, taken);
     };
     set_browser_filters(options, cors_);
-    options.host = *config_.bind;
+    options.host = address_;
     options.port = config_.node().http_port;
     options.share_port = share_port;
     options.tls = tls_.http();
@@ -300,8 +314,9 @@ class Run {
     for (const PeerPlace& place : config_.join)
       places += fmt::format("{}{}:{}", places.empty() ? "" : ", ", place.host, place.port);
     spdlog::info(
-        "msg=\"requesting to join the cluster, unless already a member\" asks={:?} data={:?}",
-        places, config_.data_dir);
+        "msg=\"requesting to join the cluster, unless already a member\" asks={:?} listens={} "
+        "data={:?}",
+        places, node::address_text({address_, config_.node().peer_port}), config_.data_dir);
     print_now("contacting " + places + " to join the cluster");
   }
 
@@ -311,16 +326,16 @@ class Run {
     const cluster::Member* const member = cluster::member(*state, identity.node);
     const cluster::Node& self = config_.node();
     const std::string name = member != nullptr ? member->name : self.name;
+    const std::string http = node::address_text({*config_.bind, self.http_port});
     spans_.name_node(name);
     spdlog::info(
-        "msg=\"node started\" version={} node={} cluster={:016x} boot={} http={}:{} peer={}:{} "
+        "msg=\"node started\" version={} node={} cluster={:016x} boot={} http={} peer={} "
         "data={:?}",
-        api::version(), log_value(name), identity.cluster, identity.boot, *config_.bind,
-        self.http_port, *config_.bind, self.peer_port, config_.data_dir);
-    const std::string serving =
-        fmt::format("{} serves {}://{}:{} (peer port {}), data in {}", name,
-                    tls_.http() != nullptr ? "https" : "http", *config_.bind, self.http_port,
-                    self.peer_port, config_.data_dir);
+        api::version(), log_value(name), identity.cluster, identity.boot, http,
+        node::address_text({*config_.bind, self.peer_port}), config_.data_dir);
+    const std::string serving = fmt::format("{} serves {}://{} (peer port {}), data in {}", name,
+                                            tls_.http() != nullptr ? "https" : "http", http,
+                                            self.peer_port, config_.data_dir);
     print_now(serving);
     manager_.serving(serving);
     const auto status = cluster::status(*state, identity.node);
@@ -333,7 +348,8 @@ class Run {
   }
 
   const ServeCommand& command_;
-  Config config_;  // what it runs with at this moment
+  Config config_;              // what it runs with at this moment
+  const std::string address_;  // on which it listens
   net::IoWorld& world_;
   node::Node& node_;
   SpanExport& spans_;
@@ -350,6 +366,7 @@ class Run {
   bool asked_ = false;  // by a signal
   bool opening_ = false, up_ = false, ending_ = false, quiet_ = false, drained_ = false;
   ClusterLog news_;
+  ReloadReporter reloads_;
   Nursery nursery_;
 };
 
@@ -366,14 +383,14 @@ Result<std::unique_ptr<node::Node>> open_node(net::IoWorld& world, node::NodeCon
   return node::Node::open(world, std::move(told), std::move(must_end));
 }
 
-net::IoWorldOptions world_options(const Config& config, const ProcessBudget& budget,
-                                  TlsService& tls) {
+net::IoWorldOptions world_options(const Config& config, const std::string& address,
+                                  const ProcessBudget& budget, TlsService& tls) {
   net::IoWorldOptions options;
   options.loops = budget.loops();
   options.peers.queued_bytes_max = budget.memory().peer_queue;
   options.peers.tls = tls.peers();
   options.peers.address_map = *address_map(config);  // settle_config() has checked it
-  options.peer_host = *config.bind;
+  options.peer_host = address;
   options.peer_port = config.node().peer_port;
   return options;
 }
@@ -388,23 +405,38 @@ void set_master_key_source(const Config& config, node::NodeConfig& told) {
 
 /// A first start bootstraps a cluster before it listens. If it then failed, the corrected command
 /// could no longer join another one.
-Status check_listen_ports(const Config& config) {
+Status check_listen_ports(const Config& config, const std::string& address) {
   for (const auto& [flag, port] : {std::pair("--http-port", config.node().http_port),
                                    std::pair("--peer-port", config.node().peer_port)})
-    if (const Status usable = net::check_port(*config.bind, port); !usable)
+    if (const Status usable = net::check_port(address, port); !usable)
       return Error{ErrorCode::io, usable.error().message + "; choose another port with " + flag +
                                       ", or check --bind"};
   return {};
 }
 
+/// Resolves `bind`, once for all listeners. Debian maps a machine's own name to 127.0.1.1.
+Result<std::string> resolve_bind(const Config& config) {
+  Result<std::string> address = net::listen_address(*config.bind);
+  if (!address) return Error{ErrorCode::io, address.error().message + "; check --bind"};
+  if (const Status allowed = check_exposure(config, *address); !allowed) return allowed.error();
+  if (cluster::is_loopback(*address) && !cluster::is_loopback(*config.bind))
+    spdlog::warn(
+        R"(msg="bind resolves to a loopback address, which other machines cannot reach" bind={} )"
+        R"(address={} fix="set bind to this machine's IP address, or correct /etc/hosts")",
+        log_value(*config.bind), *address);
+  return address;
+}
+
 Status serve(const ServeCommand& command, const Config& config, ServiceManager& manager) {
+  const Result<std::string> address = resolve_bind(config);
+  if (!address) return address.error();
   ProcessBudget budget(config, net::read_cgroup_limits());
   const Result<std::unique_ptr<TlsService>> tls = TlsService::open(config);
   if (!tls) return tls.error();
   api::CorsPolicy cors(config.cors_origins);
-  net::IoWorld world(world_options(config, budget, **tls));
+  net::IoWorld world(world_options(config, *address, budget, **tls));
   SpanExport spans;
-  StartupServer startup(world.loop(0), config, (*tls)->http(), manager, cors);
+  StartupServer startup(world.loop(0), config, *address, (*tls)->http(), manager, cors);
   ProcessFaults faults(config, budget, **tls, spans);
   Run* running = nullptr;
   const auto must_end = [&running, &world](Error why) {
@@ -432,16 +464,17 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
     found.tls = (*tls)->report();
     return found;
   };
-  told.reload = [&running] { return running->reload(); };
+  told.reload = [&running] { return running->reload_as_json(); };
   Result<std::unique_ptr<node::Node>> node = open_node(world, std::move(told), must_end);
   if (!node && startup.report_failure(node.error())) run_until_signal(world);
   if (!node) return node.error();
-  if (const Status ports = check_listen_ports(config); !ports) leave(ports);
+  if (const Status ports = check_listen_ports(config, *address); !ports) leave(ports);
   (*node)->start();
   bool abandoned = false;
   Status outcome;
   {
-    Run run(command, config, world, **node, spans, budget, **tls, manager, startup, faults, cors);
+    Run run(command, config, *address, world, **node, spans, budget, **tls, manager, startup,
+            faults, cors);
     running = &run;
     net::Signals signals(world.loop(0).executor(), [&run](int number) { run.on_signal(number); });
     manager.storage_opened();

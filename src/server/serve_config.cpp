@@ -95,7 +95,8 @@ Result<Config> settle_config(const ServeCommand& command, const std::optional<st
   if (const Status secured = settle_security(*config, file_exists); !secured)
     return secured.error();
   if (const auto identity = identity_settings(*config); !identity) return identity.error();
-  if (const Status allowed = check_exposure(*config); !allowed) return allowed.error();
+  if (const Status allowed = check_exposure(*config, *config->bind); !allowed)
+    return allowed.error();
   if (!settled) return settled.error();
   if (const auto map = address_map(*config); !map) return map.error();
   if (const Status origins = check_cors_origins(*config); !origins) return origins.error();

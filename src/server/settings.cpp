@@ -253,12 +253,13 @@ constexpr std::array table{
                     "reaches through NAT or a tunnel.",
             .set = set_names<&Config::peer_address_map>,
             .show = show_names<&Config::peer_address_map>},
-    plain<&Config::loops>({.name = "loops",
-                           .kind = Kind::number,
-                           .least = 1,
-                           .most = 256,
-                           .help = "Number of event loops. If not set, one per CPU that the "
-                                   "affinity mask and the cgroup allow."}),
+    plain<&Config::loops>(
+        {.name = "loops",
+         .kind = Kind::number,
+         .least = 1,
+         .most = 256,
+         .help = "Number of event loops. If not set, one per CPU that the "
+                 "affinity mask and the cgroup allow, as far as they fit its memory limit."}),
     plain<&Config::memory_mib>(
         {.name = "memory_mib",
          .kind = Kind::number,

@@ -47,13 +47,14 @@ void run_until_signal(net::IoWorld& world) {
   world.run();
 }
 
-StartupServer::StartupServer(Loop& loop, const Config& config, net::TlsEndpoint* tls,
-                             ServiceManager& manager, const api::CorsPolicy& cors)
+StartupServer::StartupServer(Loop& loop, const Config& config, const std::string& address,
+                             net::TlsEndpoint* tls, ServiceManager& manager,
+                             const api::CorsPolicy& cors)
     : loop_(loop),
       manager_(manager),
       restarted_(may_have_run_marker(config.data_dir)),
       handler_(access_settings(config).mode != security::AuthMode::required) {
-  options_.host = config.bind.value_or(options_.host);
+  options_.host = address;
   options_.port = config.node().http_port;
   options_.tls = tls;
   set_browser_filters(options_, cors);

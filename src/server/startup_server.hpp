@@ -24,8 +24,8 @@ void run_until_signal(net::IoWorld& world);
 /// opened. Borrows its parts.
 class StartupServer {
  public:
-  StartupServer(Loop& loop, const Config& config, net::TlsEndpoint* tls, ServiceManager& manager,
-                const api::CorsPolicy& cors);
+  StartupServer(Loop& loop, const Config& config, const std::string& address, net::TlsEndpoint* tls,
+                ServiceManager& manager, const api::CorsPolicy& cors);
 
   /// See NodeConfig::repair_waits.
   void report_repair();

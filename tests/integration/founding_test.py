@@ -73,6 +73,21 @@ class Founding(unittest.TestCase):
         self.launch(self.nodes[0], *self.join)
         self.expect_log(self.nodes[0], "--bootstrap-expect N")
 
+    def test_a_node_that_waits_names_each_address_and_its_error(self):
+        first, second, third = self.nodes
+        self.launch(first, "--bootstrap-expect", "3", *self.join)
+        self.launch(second, "--join", third.peer, "--join", f"127.0.0.1:{third.node.port}")
+        self.expect_log(first, "1 of 3 initial members respond")
+        self.expect_log(second, "no member has admitted this node")
+        for node, absent in ((first, second.peer), (first, third.peer), (second, third.peer),
+                             (second, f"127.0.0.1:{third.node.port}")):
+            self.assertRegex(node.log.read_text(), f"why=.*{absent}: [^;]*Connection refused")
+        self.assertIn(f"listens={first.peer} ", first.log.read_text())
+
+    def test_a_bind_that_resolves_to_a_loopback_address_is_reported(self):
+        self.launch(self.nodes[0], "--insecure", "--bind", "0x7f000001")  # resolved without DNS
+        self.expect_log(self.nodes[0], 'other machines cannot reach" bind=0x7f000001 address=127.0.0.1 ')
+
     def test_bootstrap_expect_without_a_join_list_is_refused(self):
         done = cluster.run_ouro(*self.nodes[0].arguments, "--bootstrap-expect", "3")
         self.assertEqual(done.returncode, 1)

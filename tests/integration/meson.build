@@ -75,6 +75,7 @@ other_tests = [
   'undo',
   'metrics',
   'notify',
+  'process_failures',
   'online_backup',
   'openapi_examples',
   'operator_days',

@@ -5,10 +5,14 @@
 #include "cli/report.hpp"
 #include "runtime/url.hpp"
 #include "server/identity_config.hpp"
+#include "server/reload_report.hpp"
 #include "server/serve.hpp"
 #include "server/settings.hpp"
 
 #include <fmt/format.h>
+
+#include <chrono>
+#include <limits>
 
 namespace ouro::cli {
 namespace {
@@ -73,20 +77,43 @@ std::string reload_table(const Json& document) {
   });
 }
 
+int reload_by_signal(int pid, std::chrono::milliseconds timeout) {
+  const Status reloaded = server::reload_process(pid, timeout);
+  if (reloaded) return done;
+  // After a package upgrade, the node runs the earlier release until it is restarted.
+  if (reloaded.error().code == ErrorCode::unsupported) {
+    say_warning(reloaded.error().message + "; check its log");
+    return done;
+  }
+  say_error(reloaded.error().message, "");
+  return failed;
+}
+
 void add_reload(CLI::App& group, Chosen& chosen) {
   struct Arguments {
     Reach reach;
     std::string name;
+    int pid = 0;
   };
   const auto arguments = std::make_shared<Arguments>();
   CLI::App& reload = add_command(
       group, "reload", "Reload the configuration of running nodes",
       "  ouro config reload               all nodes; lists settings that need a restart\n"
       "  ouro config reload n2");
-  reload.add_option("NODE", arguments->name, "Node to reload; all nodes by default");
+  CLI::Option* const named =
+      reload.add_option("NODE", arguments->name, "Node to reload; all nodes by default");
+  reload
+      .add_option("--pid", arguments->pid,
+                  "Send SIGHUP to this node on this machine and wait for the outcome, as the "
+                  "systemd unit does")
+      ->check(CLI::Range(1, std::numeric_limits<int>::max()))
+      ->excludes(named);
   arguments->reach.timeout_ms = 30'000;  // nodes wait for each other's key commands
   add_reach(reload, arguments->reach);
   on_chosen(reload, chosen, [arguments] {
+    if (arguments->pid != 0)
+      return reload_by_signal(arguments->pid,
+                              std::chrono::milliseconds(arguments->reach.timeout_ms));
     std::string target = "/v1/config/reload";
     if (!arguments->name.empty()) target += "?node=" + percent_encode(arguments->name, false);
     bool refused = false;

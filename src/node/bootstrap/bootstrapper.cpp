@@ -184,6 +184,8 @@ Task<Bootstrapper::Outcome> Bootstrapper::try_founding() {
       // Each probe has a connection of its own, so a slow peer would time out in every round.
       if (loop_.clock().now() >= deadline)
         probe_timeout_ = std::min(2 * probe_timeout_, stranger_time_max);
+      if (const std::string failures = prober_.failures().text(); !failures.empty())
+        step.reason += ". No response from " + failures;
       log_waiting(step.reason);
       break;
     case FoundingStep::Action::stop:

@@ -116,6 +116,7 @@ Task<std::optional<StopReason>> IdentityMonitor::check_at_start(std::vector<Peer
 
   const std::vector<Seed> addresses = co_await addresses_to_probe(true);
   std::optional<StopReason> reason = co_await probe(addresses, timeout);
+  const std::string failures = prober_.failures().text();
   std::vector<Seed> learned;
   for (const Seed& own : own_addresses_)
     if (std::ranges::find(addresses, own) == addresses.end()) learned.push_back(own);
@@ -137,7 +138,8 @@ Task<std::optional<StopReason>> IdentityMonitor::check_at_start(std::vector<Peer
   } else if (!alone && !member_responded_ && !(state && state->epoch == 1)) {  // not just founded
     spdlog::warn(
         "msg=\"no member responded, so this node cannot check yet whether it was removed or runs "
-        "twice; it starts and keeps asking\"");
+        "twice; it starts and keeps asking\" no_response={:?}",
+        failures);
   }
   co_return reason;
 }

@@ -54,6 +54,8 @@ class IdentityMonitor final : public Worker {
 
   /// Where the members that responded last have this node registered.
   const std::optional<Seed>& registered_address() const { return registered_address_; }
+  /// The addresses that did not respond to the last round of probes.
+  const ContactFailures& failures() const { return prober_.failures(); }
   /// Describes a process of another founding at a member's address, if one responded last time.
   std::optional<std::string> foreign_peer() const;
   /// The address of a node of a second cluster (split_brain.hpp), if it responded last time.

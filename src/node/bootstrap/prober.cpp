@@ -14,12 +14,27 @@ namespace {
 constexpr std::size_t concurrent_queries_max = 64;
 constexpr Duration busy_backoff_max = std::chrono::milliseconds(50);
 constexpr Duration resolve_timeout = std::chrono::seconds(2);
+constexpr std::size_t named_failures_max = 8;
 
 }  // namespace
+
+void ContactFailures::add(const Seed& address, const Error& error) {
+  if (++count_ > named_failures_max) return;
+  if (!named_.empty()) named_ += "; ";
+  // The transport's own errors begin with the address.
+  if (!error.message.starts_with(address.host + ":")) named_ += address_text(address) + ": ";
+  named_ += error.message;
+}
+
+std::string ContactFailures::text() const {
+  if (count_ <= named_failures_max) return named_;
+  return named_ + "; and " + std::to_string(count_ - named_failures_max) + " more";
+}
 
 struct Prober::Batch {
   std::vector<Query> queries;
   std::vector<std::optional<Message>> responses;
+  std::vector<Error> errors;  // where there is no response
   std::size_t next = 0;
   Instant deadline;
 };
@@ -27,12 +42,14 @@ struct Prober::Batch {
 Prober::Prober(Loop& loop, const NodeConfig& config) : loop_(loop), config_(config) {}
 
 // A peer accepts few unidentified connections at a time, and a large cluster probes all at once.
-Task<std::optional<Message>> Prober::send_one(const Query& query, Instant deadline) {
+Task<Result<Message>> Prober::send_one(const Query& query, Instant deadline) {
   Clock& clock = loop_.clock();
+  Error failure{ErrorCode::timeout, "there was no time left to ask it"};
   while (clock.now() < deadline) {
     Result<Message> response = co_await loop_.peers().introduce(
         query.address.host, query.address.port, query.request, deadline);
     if (response) co_return std::move(*response);
+    failure = response.error();
     if (response.error().code == ErrorCode::denied &&
         std::ranges::count(bans_, query.address, &Ban::address) == 0)
       bans_.push_back({query.address, response.error()});
@@ -40,20 +57,23 @@ Task<std::optional<Message>> Prober::send_one(const Query& query, Instant deadli
     const Duration backoff(loop_.random().below(busy_backoff_max.count()));
     co_await sleep_until(clock, clock.now() + backoff);
   }
-  co_return std::nullopt;
+  co_return failure;
 }
 
 Task<void> Prober::work(Batch& batch) {
   while (batch.next < batch.queries.size()) {
     const std::size_t index = batch.next++;
-    std::optional<Message> response = co_await send_one(batch.queries[index], batch.deadline);
-    batch.responses[index] = std::move(response);
+    Result<Message> response = co_await send_one(batch.queries[index], batch.deadline);
+    if (response)
+      batch.responses[index] = std::move(*response);
+    else
+      batch.errors[index] = response.error();
   }
 }
 
-Task<std::vector<std::optional<Message>>> Prober::send(std::vector<Query> queries,
-                                                       Duration timeout) {
+Task<Prober::Batch> Prober::run(std::vector<Query> queries, Duration timeout) {
   Batch batch;
+  batch.errors.resize(queries.size());
   batch.responses.resize(queries.size());
   batch.queries = std::move(queries);
   batch.deadline = loop_.clock().now() + timeout;
@@ -61,6 +81,12 @@ Task<std::vector<std::optional<Message>>> Prober::send(std::vector<Query> querie
   while (workers.size() < std::min(batch.queries.size(), concurrent_queries_max))
     workers.push_back(work(batch));
   co_await when_all(loop_.clock(), std::move(workers));
+  co_return batch;
+}
+
+Task<std::vector<std::optional<Message>>> Prober::send(std::vector<Query> queries,
+                                                       Duration timeout) {
+  Batch batch = co_await run(std::move(queries), timeout);
   co_return std::move(batch.responses);
 }
 
@@ -69,16 +95,20 @@ Task<std::vector<PeerReport>> Prober::probe(std::vector<Seed> addresses, NodeDes
   std::vector<Query> probes;
   probes.reserve(addresses.size());
   for (const Seed& address : addresses) probes.push_back({address, encode_probe(sender)});
-  const auto responses = co_await send(std::move(probes), timeout);
+  const Batch batch = co_await run(std::move(probes), timeout);
+  ContactFailures failures;
 
   // The sender's address makes the peer dial it there, which only an active node may cause.
   std::optional<cluster::Register> asker;
   if (sender.phase >= NodePhase::active) asker = {sender.node, sender.registration};
   std::vector<PeerReport> reports;
   std::vector<Query> fallback;
-  for (std::size_t i = 0; i < responses.size(); ++i) {
-    const std::optional<Message>& response = responses[i];
-    if (!response) continue;
+  for (std::size_t i = 0; i < batch.responses.size(); ++i) {
+    const std::optional<Message>& response = batch.responses[i];
+    if (!response) {
+      failures.add(addresses[i], batch.errors[i]);
+      continue;
+    }
     Result<PeerReport> report = decode_report(*response);
     if (!report) {
       fallback.push_back({addresses[i], cluster::encode_roster_request(asker)});
@@ -97,6 +127,7 @@ Task<std::vector<PeerReport>> Prober::probe(std::vector<Seed> addresses, NodeDes
     reports.push_back(report_from_roster(*roster, sender));
     reports.back().place = fallback[i].address;
   }
+  probe_failures_ = std::move(failures);
   co_return reports;
 }
 

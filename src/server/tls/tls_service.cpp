@@ -131,6 +131,7 @@ struct TlsService::Impl {
         http_names(given.http_names) {}
 
   Status load() {
+    const std::lock_guard loading(load_mutex);
     const net::PemFile for_clients = http.material().certificate;
     const net::TlsMaterial for_nodes = peers.material();
     const Status for_http = http.load(config);
@@ -165,7 +166,8 @@ struct TlsService::Impl {
 
   const Config config;
   TlsPort http, peers;
-  std::mutex mutex;  // for the next six
+  std::mutex load_mutex;  // for load(); taken before `mutex`
+  std::mutex mutex;       // for the next six
   bool stopping = false;
   std::string reload_error;
   net::PeerTrust trust;
@@ -194,6 +196,8 @@ TlsService::~TlsService() {
   impl_->wake.notify_one();
   if (impl_->watcher.joinable()) impl_->watcher.join();
 }
+
+Status TlsService::reload() { return impl_->load(); }
 
 net::TlsEndpoint* TlsService::http() const { return impl_->http.endpoint(); }
 net::TlsEndpoint* TlsService::peers() const { return impl_->peers.endpoint(); }

@@ -32,6 +32,9 @@ class TlsService {
   net::TlsEndpoint* http() const;
   net::TlsEndpoint* peers() const;
 
+  /// Reads the files now. Errors as in open(); the previous credentials then stay in use.
+  Status reload();
+
   Resources::Tls report() const;
   /// Why handshakes on the peer port fail, if that has lasted.
   std::optional<std::string> failing_peer_handshakes(RepeatedFailure::Time now) const;

@@ -126,8 +126,8 @@ Status settle_security(Config& config, const std::function<bool(const std::strin
   return Error{ErrorCode::invalid_argument, std::move(problem)};
 }
 
-Status check_exposure(const Config& config) {
-  if (config.insecure || cluster::is_loopback(*config.bind)) return {};
+Status check_exposure(const Config& config, const std::string& host) {
+  if (config.insecure || cluster::is_loopback(host)) return {};
   std::vector<std::string_view> missing;
   const auto need = [&missing](bool present, std::string_view what) {
     if (!present) missing.push_back(what);
@@ -141,7 +141,7 @@ Status check_exposure(const Config& config) {
       fmt::format("refused to listen on {}: this node does not require {}, so other machines could "
                   "read and change all data. Pass --security-dir (see ouro security --help), "
                   "listen on 127.0.0.1, or add --insecure on a trusted network",
-                  *config.bind, fmt::join(missing, ", "))};
+                  host, fmt::join(missing, ", "))};
 }
 
 }  // namespace ouro::server

@@ -23,8 +23,8 @@ std::span<const Setting> tls_settings();
 /// Error invalid_argument.
 Status settle_security(Config& config, const std::function<bool(const std::string&)>& file_exists);
 
-/// Error denied if other machines could reach the node without TLS or without credentials, and
-/// `insecure` is not set.
-Status check_exposure(const Config& config);
+/// Error denied if other machines could reach a node on `host` without TLS or without credentials,
+/// and `insecure` is not set.
+Status check_exposure(const Config& config, const std::string& host);
 
 }  // namespace ouro::server

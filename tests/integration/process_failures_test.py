@@ -1,0 +1,89 @@
+#!/usr/bin/env python3
+"""How a crash, an error and a rejected reload reach the operator. tests/deploy has the same under systemd."""
+import json
+import os
+import re
+import resource
+import signal
+import subprocess
+
+import cluster
+from secure_nodes import SecureNodesTest, tool
+
+
+class ProcessFailures(SecureNodesTest):
+    def node(self):
+        node = self.process("n1")
+        node.arguments += ["--security-dir", str(self.issue("n1"))]
+        node.environment["RUNTIME_DIRECTORY"] = str(node.directory.parent)
+        return node
+
+    def reload(self, node, pid=None):
+        return cluster.run_ouro("config", "reload", "--pid", pid or node.process.pid, **node.environment)
+
+    def crash(self, node, number):
+        resource.prlimit(node.process.pid, resource.RLIMIT_CORE, (0, 0))
+        self.assertEqual(node.stop(number), -number)
+        return node.log.read_text().splitlines()[-1]
+
+    def test_a_crash_prints_a_trace_that_resolves(self):
+        node = self.node()
+        build_id = re.search(r"Build ID: (\w+)", tool("readelf", "--notes", cluster.OURO).decode())[1]
+        for number in (signal.SIGSEGV, signal.SIGABRT):
+            node.start()
+            fields = dict(re.findall(r'(\w+)="([^"]*)"', self.crash(node, number)))
+            self.assertEqual((fields["signal"], fields["build_id"]), (number.name, build_id))
+            functions = tool("addr2line", "-fC", "-e", cluster.OURO, *fields["trace"].split()).decode()
+            self.assertIn("ouro::server::run_node", functions)
+
+    def test_a_crash_is_json_in_a_json_log(self):
+        node = self.node()
+        node.start("--log-format", "json")
+        self.assertEqual(json.loads(self.crash(node, signal.SIGILL))["signal"], "SIGILL")
+
+    def test_a_crash_ends_the_process_although_its_log_is_not_read(self):
+        node = self.node()
+        reader, writer = os.pipe()
+        self.addCleanup(lambda: [os.close(reader), os.close(writer)])
+        os.write(writer, bytes(65536))
+        node.process = subprocess.Popen([cluster.OURO, *node.arguments], stdout=subprocess.DEVNULL, stderr=writer)
+        cluster.wait_until(node.is_ready, cluster.START_SECONDS, "n1 serves")
+        self.assertEqual(node.stop(signal.SIGSEGV), -signal.SIGALRM)
+
+    def test_lines_have_priorities_only_in_the_journal(self):
+        node = self.node()
+        node.directory.write_text("a file, not a directory")
+        node.log.touch()
+        journal = f"{node.log.stat().st_dev}:{node.log.stat().st_ino}"
+        for stream, prefix in ((journal, "<3>"), ("1:1", "")):
+            node.environment["JOURNAL_STREAM"] = stream
+            node.launch()
+            self.assertEqual(node.process.wait(cluster.START_SECONDS), 1)
+            self.assertRegex(node.log.read_text().splitlines()[-1], f"^{prefix}error: ")
+
+    def test_a_reload_by_signal_fails_if_the_node_rejects_a_key(self):
+        node = self.node()
+        node.start()
+        keys = self.security / "nodes/n1"
+        self.ouro("encryption", "keygen", self.security / "other.key")
+        for name, error in (("master.key", b"master keys were not reloaded"), ("node.key", b"TLS credentials were not")):
+            self.assertEqual(self.reload(node).returncode, 0)
+            right = (keys / name).read_bytes()
+            (keys / name).write_bytes((self.security / "other.key").read_bytes())
+            done = self.reload(node)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn(error, done.stderr)
+            (keys / name).write_bytes(right)
+        self.assertEqual(self.reload(node).returncode, 0)
+
+    def test_a_reload_by_signal_says_when_it_cannot_know_the_outcome(self):
+        node = self.node()
+        node.environment.clear()
+        node.start()
+        self.assertIn(b"does not report the outcome", self.reload(node).stderr)
+        cluster.wait_until(lambda: "configuration reloaded" in node.log.read_text(), 30, "the reload")
+        self.assertEqual(self.reload(node, pid=2**31 - 1).returncode, 1)
+
+
+if __name__ == "__main__":
+    cluster.main()

@@ -8,6 +8,7 @@ resources:
   - network.yaml
   - nodes.yaml
   - backup.yaml
+  - restore.yaml
   # For restores to a point in time, at feature level 6:
   # - follower.yaml
 configMapGenerator:

@@ -124,7 +124,7 @@ REAL_WORLD = re.compile(
     r"|sys/.*|netinet/.*|arpa/.*|netdb\.h)$")
 REAL = ("net", "src/server", "src/cli", "src/client", "src/backup", "examples")
 # Memory is not the outside world: no run depends on it.
-MEMORY = ("base/pages.cpp", "sys/mman.h")
+MEMORY = (("base/pages.cpp", "sys/mman.h"), ("base/pages.cpp", "unistd.h"))
 # Each costs seconds in every file that includes it.
 EVERYTHING = re.compile(r"boost/(asio|beast)\.hpp$")
 
@@ -144,7 +144,7 @@ def include_problem(layer: str, path: pathlib.Path, quote: str, header: str):
         return f"{layer} may not see {OWN[first]}"
     if EVERYTHING.match(header):
         return "name the parts that are needed instead"
-    if REAL_WORLD.match(header) and layer not in REAL and (str(path), header) != MEMORY:
+    if REAL_WORLD.match(header) and layer not in REAL and (str(path), header) not in MEMORY:
         return "only " + ", ".join(REAL) + " may touch the real world"
     if header.startswith(rules.others):
         return None

@@ -49,7 +49,7 @@ FORBIDDEN = [
      "use the injected FileSystem or Peers"),
     (re.compile(r"\bgetenv\s*\("), ("net/os/this_process.cpp", "tests", "bench"), "take it as configuration"),
     (re.compile(r"\bsteady_timer\b|\bsystem_timer\b|\bio_context\b|\bthread_pool\b"),
-     ("net", *PROGRAM, "src/client", "tests", "bench", "runtime/asio_impl.cpp"),
+     ("net", *PROGRAM, "src/client", "tests", "bench", "runtime/asio_impl.cpp", "src/libraries/spdlog.cpp"),
      "it would start threads or use the real clock"),
     (re.compile(r"\basio\s*::\s*detached\b"), ("net", "sim", "tests"),
      "spawn in a Nursery: detached swallows exceptions"),

@@ -73,10 +73,10 @@ int read_program_headers(dl_phdr_info* program, std::size_t, void*) {
   for (std::size_t i = 0; i < program->dlpi_phnum; ++i) {
     const ElfW(Phdr)& segment = program->dlpi_phdr[i];
     if (segment.p_type == PT_LOAD) crash_context.program_size = segment.p_vaddr + segment.p_memsz;
-    if (segment.p_type == PT_NOTE)
-      // NOLINTNEXTLINE(performance-no-int-to-ptr): the loader gives addresses as integers.
-      read_build_id(
-          {reinterpret_cast<const char*>(program->dlpi_addr + segment.p_vaddr), segment.p_memsz});
+    if (segment.p_type != PT_NOTE) continue;
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): the loader gives addresses as integers.
+    const auto* const notes = reinterpret_cast<const char*>(program->dlpi_addr + segment.p_vaddr);
+    read_build_id({notes, segment.p_memsz});
   }
   return 1;
 }

@@ -8,6 +8,7 @@ server = declare_dependency(
     'data_directory.cpp',
     'heap.cpp',
     'identity_config.cpp',
+    'listen_address.cpp',
     'log.cpp',
     'master_keys.cpp',
     'otlp_json.cpp',

@@ -4,10 +4,8 @@
 #include "api/http/read_only.hpp"
 #include "api/http/version.hpp"
 #include "base/log_value.hpp"
-#include "cluster/state/rules.hpp"
 #include "net/http/http_server.hpp"
 #include "net/io_world.hpp"
-#include "net/os/port_check.hpp"
 #include "net/os/process_resources.hpp"
 #include "net/os/signals.hpp"
 #include "net/os/this_process.hpp"
@@ -26,6 +24,7 @@
 #include "server/data_directory.hpp"
 #include "server/heap.hpp"
 #include "server/identity_config.hpp"
+#include "server/listen_address.hpp"
 #include "server/log.hpp"
 #include "server/master_keys.hpp"
 #include "server/node_config.hpp"
@@ -38,7 +37,6 @@
 #include "server/span_export.hpp"
 #include "server/startup_server.hpp"
 #include "server/tls/tls_service.hpp"
-#include "server/tls/tls_settings.hpp"
 #include "server/watchdog.hpp"
 
 #include <fmt/format.h>
@@ -403,28 +401,10 @@ void set_master_key_source(const Config& config, node::NodeConfig& told) {
   }
 }
 
-/// A first start bootstraps a cluster before it listens. If it then failed, the corrected command
-/// could no longer join another one.
-Status check_listen_ports(const Config& config, const std::string& address) {
-  for (const auto& [flag, port] : {std::pair("--http-port", config.node().http_port),
-                                   std::pair("--peer-port", config.node().peer_port)})
-    if (const Status usable = net::check_port(address, port); !usable)
-      return Error{ErrorCode::io, usable.error().message + "; choose another port with " + flag +
-                                      ", or check --bind"};
-  return {};
-}
-
-/// Resolves `bind`, once for all listeners. Debian maps a machine's own name to 127.0.1.1.
-Result<std::string> resolve_bind(const Config& config) {
-  Result<std::string> address = net::listen_address(*config.bind);
-  if (!address) return Error{ErrorCode::io, address.error().message + "; check --bind"};
-  if (const Status allowed = check_exposure(config, *address); !allowed) return allowed.error();
-  if (cluster::is_loopback(*address) && !cluster::is_loopback(*config.bind))
-    spdlog::warn(
-        R"(msg="bind resolves to a loopback address, which other machines cannot reach" bind={} )"
-        R"(address={} fix="set bind to this machine's IP address, or correct /etc/hosts")",
-        log_value(*config.bind), *address);
-  return address;
+void set_storage_threads(const Config& config, std::size_t loops, node::NodeConfig& told) {
+  const StorageThreads threads = storage_threads(config, loops);
+  told.read_threads = threads.reads;
+  told.compaction_threads = threads.compaction;
 }
 
 Status serve(const ServeCommand& command, const Config& config, ServiceManager& manager) {
@@ -444,9 +424,7 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
     post_to(world.loop(0).executor(), [&running, why = std::move(why)] { running->must_end(why); });
   };
   node::NodeConfig told = node_config(config);
-  const StorageThreads threads = storage_threads(config, world.loop_count());
-  told.read_threads = threads.reads;
-  told.compaction_threads = threads.compaction;
+  set_storage_threads(config, world.loop_count(), told);
   told.repair_waits = [&startup, &world] {
     post_to(world.loop(0).executor(), [&startup] { startup.report_repair(); });
   };

@@ -66,7 +66,8 @@ class ProcessFailures(SecureNodesTest):
         node.start()
         keys = self.security / "nodes/n1"
         self.ouro("encryption", "keygen", self.security / "other.key")
-        for name, error in (("master.key", b"master keys were not reloaded"), ("node.key", b"TLS credentials were not")):
+        errors = {"master.key": b"master keys were not reloaded", "node.key": b"TLS credentials were not"}
+        for name, error in errors.items():
             self.assertEqual(self.reload(node).returncode, 0)
             right = (keys / name).read_bytes()
             (keys / name).write_bytes((self.security / "other.key").read_bytes())

@@ -8,6 +8,7 @@ import functools
 import json
 import os
 import re
+import shlex
 import shutil
 import string
 import time
@@ -131,19 +132,25 @@ class Manifests(unittest.TestCase):
                          manifests()["NetworkPolicy", "ouro"]["spec"]["podSelector"]["matchLabels"]):
             self.assertTrue(selector.items() <= labels.items() and not selector.items() <= job.items(), selector)
 
-    def test_one_follower_runs_on_the_machine_of_the_backup_job(self):
+    def test_one_follower_runs_at_a_time_and_no_restore_pod_by_default(self):
         follower = manifests()["Deployment", "ouro-follower"]["spec"]
         self.assertEqual((follower.get("replicas", 1), follower["strategy"]), (1, {"type": "Recreate"}))
-        pods = follower["template"], manifests()["CronJob", "ouro-backup"]["spec"]["jobTemplate"]["spec"]["template"]
+        self.assertEqual(manifests()["Deployment", "ouro-restore"]["spec"]["replicas"], 0)
+
+    def test_the_pods_with_the_backup_volume_run_on_one_machine(self):
+        follower, restore = (manifests()["Deployment", name]["spec"] for name in ("ouro-follower", "ouro-restore"))
+        job = manifests()["CronJob", "ouro-backup"]["spec"]["jobTemplate"]["spec"]
+        pods = follower["template"], restore["template"], job["template"]
 
         def matches(selector):
             return [selector.items() <= pod["metadata"]["labels"].items() for pod in pods]
 
-        self.assertEqual(matches(follower["selector"]["matchLabels"]), [True, False])
-        self.assertEqual(matches(manifests()["Service", "ouro"]["spec"]["selector"]), [False, False])
+        self.assertEqual(matches(follower["selector"]["matchLabels"]), [True, False, False])
+        self.assertEqual(matches(restore["selector"]["matchLabels"]), [False, True, False])
+        self.assertEqual(matches(manifests()["Service", "ouro"]["spec"]["selector"]), [False] * 3)
         for pod in pods:
             (term,) = pod["spec"]["affinity"]["podAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
-            self.assertEqual(matches(term["labelSelector"]["matchLabels"]), [True, True])
+            self.assertEqual(matches(term["labelSelector"]["matchLabels"]), [True] * 3)
 
     def test_the_backup_job_has_the_retention_of_the_systemd_service(self):
         pod = manifests()["CronJob", "ouro-backup"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]
@@ -278,10 +285,24 @@ class Pods(unittest.TestCase):
         for container, arguments in self.backup_job():
             container.run(arguments)
 
-    def restore(self, *options):
-        """Restores in a copy of the job's first container, because only pods can mount the volume."""
-        container, arguments = next(self.backup_job())
-        container.run(["backup", "restore", *arguments[2:], *options])
+    def restore(self, script):
+        """Runs commands of the manual, in which `kubectl exec` enters a new restore pod."""
+        spec = manifests()["Deployment", "ouro-restore"]["spec"]["template"]["spec"]
+        [(container, _)] = self.containers("ouro-restore", spec, self.switch.connect(next(self.addresses)))
+        # As in a container engine, standard input is a pipe that belongs to the container's user.
+        enter = shlex.join(container.command(entrypoint=["sh", "-c", 'cat | "$@"', "exec"]))
+        kubectl = f"""
+            kubectl() {{
+              case "$*" in
+                "-n ouro exec deployment/ouro-restore -- "*) {enter} "${{@:6}}" </dev/null ;;
+                "-n ouro exec -i deployment/ouro-restore -- "*) {enter} "${{@:7}}" ;;
+                "-n ouro scale deployment/ouro-restore "* | "-n ouro rollout status deployment/ouro-restore") ;;
+                "-n ouro delete secret ouro-backup") ;;
+                *) echo "unknown command: kubectl $*" >&2; return 1 ;;
+              esac
+            }}
+        """
+        self.administer(f"{kubectl}\n{self.credentials}\n{script}", self.pods["ouro-0"][0])
 
     def check_follower(self):
         """It runs beside the nightly job, and saves a later write, which a command in its pod restores."""
@@ -302,8 +323,9 @@ class Pods(unittest.TestCase):
         self.assertEqual(self.ouro("get orders-restored ann").strip(), "pears")
         self.assertEqual(follower.stop(), 0, follower.output())
 
-    def test_a_cluster_is_founded_backed_up_restarted_and_repaired(self):
+    def test_a_cluster_is_founded_backed_up_restarted_repaired_and_restored(self):
         before, after = sandbox.code_blocks("containers.md", "Kubernetes")
+        restore_bucket, restore_cluster = sandbox.code_blocks("containers.md", "Restoring on Kubernetes")
         self.credentials = after.splitlines()[0]
         ordinals = range(self.nodes["spec"]["replicas"])
         self.administer(before, Host())
@@ -316,10 +338,11 @@ class Pods(unittest.TestCase):
             self.administer(f"{self.credentials}\nunset OURO_TOKEN_FILE; ouro get cities faro", self.pods["ouro-0"][0])
         self.administer(after, self.pods["ouro-0"][0])
         self.ouro("put cities faro PT")
+        self.ouro("put carts ann apples")
 
         self.back_up()
-        self.restore("--bucket=cities", "--as=restored")
-        self.assertEqual(self.ouro("get restored faro").strip(), "PT")
+        self.restore(restore_bucket)
+        self.assertEqual(self.ouro("get carts-restored ann").strip(), "apples")
         self.check_follower()
 
         for batch in ([2], [1], [0], ordinals):  # as update.sh does, then the loss of all pods at once
@@ -334,6 +357,23 @@ class Pods(unittest.TestCase):
         self.replace_volume(2)
         self.assertEqual(self.members(), members)
         self.assertEqual(self.ouro("get cities faro -r 3").strip(), "PT")
+
+        self.lose_all_volumes()
+        with self.assertRaisesRegex(AssertionError, "exited with 7"):
+            self.back_up()
+        self.restore(restore_cluster)
+        self.assertEqual(self.ouro("get cities faro -r 3").strip(), "PT")
+        self.administer(after[after.index("kubectl "):], Host())
+        self.back_up()
+
+    def lose_all_volumes(self):
+        ordinals = range(len(self.pods))
+        for ordinal in ordinals:
+            self.stop(ordinal)
+            del self.claims[f"ouro-{ordinal}"]
+        for ordinal in ordinals:
+            self.start(ordinal)
+        self.wait_for_probes()
 
     def replace_volume(self, ordinal):
         name = f"ouro-{ordinal}"

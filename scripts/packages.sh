@@ -90,6 +90,7 @@ deploy_packages() {
   echo "buildah builds the container image"
   echo "lintian checks the Debian package"
   echo "iproute2 creates network namespaces"
+  echo "procps finds process 1 of a booted root"
 }
 
 # Prints "package reason" lines: what building and installing the Python client's wheel needs.

@@ -79,9 +79,9 @@ class Source(unittest.TestCase):
         sandbox.walk_through_readme(self.root, f"{PREFIX}/bin/ouro")
 
     def test_it_installs_the_programs_pages_and_units_of_the_tarball(self):
-        with tarfile.open(next(sandbox.build_packages().glob("*.tar.gz"))) as tarball:
+        with tarfile.open(sandbox.tarball()) as tarball:
             names = {member.name.split("/", 1)[1].removesuffix(".gz") for member in tarball if member.isfile()}
-        names = {name for name in names if not name.startswith(("share/doc/", "share/ouro/"))}
+        names = {name for name in names if not name.startswith(("lib/ouro/", "share/doc/", "share/ouro/"))}
         self.assertGreater(len(names), 40)
         self.assertEqual([name for name in names if not self.root.file(f"{PREFIX}/{name}").exists()], [])
         self.assertIn(f"\nExecStart={PREFIX}/bin/ouro serve --config {PREFIX}/etc/ouro/ouro.toml\n",

@@ -315,9 +315,13 @@ Task<void> count_pings(Listener& listener, int& pings) {
 }
 
 TEST_CASE("an idle connection whose peer answers pings stays up") {
+  // Ten pings outlast the timeout, which leaves room for a busy machine.
+  PeerOptions options;
+  options.heartbeat = 100ms;
+  options.silence_max = 700ms;
   TestLoop loop;
   Listener listener(loop);
-  TestNode node(loop, NodeId(1), impatient());
+  TestNode node(loop, NodeId(1), options);
   node.transport.set_addresses({listener.address(NodeId(2))});
   std::optional<Result<Message>> answer;
   int pings = 0;

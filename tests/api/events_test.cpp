@@ -2,6 +2,8 @@
 #include "api/monitoring/events/event_queue.hpp"
 #include "api/monitoring/events/events_json.hpp"
 #include "api/monitoring/events/facts.hpp"
+#include "api/monitoring/vitals/readings.hpp"
+#include "kv/flow/statistics.hpp"
 #include "tests/api/fake_administration.hpp"
 
 #include <nlohmann/json.hpp>
@@ -141,6 +143,15 @@ TEST_CASE("new epochs, a plan's course, leaders and dropped hints make facts") {
   moments.after.leader = NodeId(2);
   moments.after.hints_dropped = 3;
   CHECK(moments.kinds() == Kinds{"epoch ", "plan ", "leader n2", "hints "});
+}
+
+TEST_CASE("hints that other owners took are not reported as dropped") {
+  kv::Statistics loop;
+  loop.hints_dropped[kv::HintDrop::old].add(100);
+  CHECK(take_readings({&loop}, Instant()).hints_dropped == 0);
+  loop.hints_dropped[kv::HintDrop::full].add(2);
+  loop.hints_dropped[kv::HintDrop::damaged].add(1);
+  CHECK(take_readings({&loop}, Instant()).hints_dropped == 3);
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ class Comparison {
     leader();
     if (after_.hints_dropped > before_.hints_dropped)
       say("hints", {},
-          fmt::format("hints dropped because the hint store was full: {}",
+          fmt::format("hints dropped because the hint store was full or corrupt: {}",
                       after_.hints_dropped - before_.hints_dropped));
     return std::move(facts_);
   }

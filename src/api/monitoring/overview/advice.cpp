@@ -367,8 +367,8 @@ class Rules {
   void hints() {
     if (now_.dropped_hints > 0)
       say(Severity::warning, "hints_dropped",
-          fmt::format("hints dropped because the hint store was full: {}; anti-entropy will repair "
-                      "the affected keys",
+          fmt::format("hints dropped because the hint store was full or corrupt: {}; "
+                      "anti-entropy will repair the affected keys",
                       now_.dropped_hints),
           "ouro repair run");
     if (now_.hints == 0) return;

@@ -35,8 +35,9 @@ void add(Readings& sum, const kv::Statistics& loop) {
   for (std::size_t i = 0; i < loop.read_repairs.size; ++i)
     sum.read_repairs += loop.read_repairs[static_cast<kv::RepairReason>(i)].value();
   sum.hints_stored += loop.hints_stored.value();
-  for (std::size_t i = 0; i < loop.hints_dropped.size; ++i)
-    sum.hints_dropped += loop.hints_dropped[static_cast<kv::HintDrop>(i)].value();
+  // Hints that other owners took, as after a restart while arcs move, are not lost.
+  for (const kv::HintDrop why : {kv::HintDrop::full, kv::HintDrop::damaged})
+    sum.hints_dropped += loop.hints_dropped[why].value();
 }
 
 }  // namespace

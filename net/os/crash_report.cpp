@@ -3,6 +3,7 @@
 #include "net/os/journal.hpp"
 
 #include <link.h>
+#include <ucontext.h>
 #include <unistd.h>
 #include <unwind.h>
 
@@ -82,9 +83,13 @@ int read_program_headers(dl_phdr_info* program, std::size_t, void*) {
 }
 
 struct CrashTrace {
+  int signal = 0;
   FixedText text;
   std::size_t frames = 0;
 };
+
+/// Set once this thread has crashed. The unwinder crashes again on a corrupt stack.
+thread_local CrashTrace* volatile crash_trace = nullptr;
 
 _Unwind_Reason_Code append_frame(_Unwind_Context* frame, void* argument) {
   CrashTrace& trace = *static_cast<CrashTrace*>(argument);
@@ -120,14 +125,39 @@ void write_crash_line(std::string_view signal, std::string_view trace) {
       ::write(STDERR_FILENO, line.view().data(), line.view().size());
 }
 
-void on_fatal_signal(int number) {
+/// After a call through a bad pointer, moves the context back into the caller, because the unwinder
+/// cannot pass an address that has no code.
+void undo_bad_call([[maybe_unused]] std::uintptr_t fault, [[maybe_unused]] mcontext_t& registers) {
+#if defined(__x86_64__)
+  greg_t& counter = registers.gregs[REG_RIP];
+  if (static_cast<std::uintptr_t>(counter) != fault) return;
+  // NOLINTNEXTLINE(performance-no-int-to-ptr): registers are integers.
+  counter = *reinterpret_cast<const greg_t*>(registers.gregs[REG_RSP]) - 1;
+  registers.gregs[REG_RSP] += greg_t{sizeof counter};
+#elif defined(__aarch64__)
+  if (registers.pc == fault) registers.pc = registers.regs[30] - 1;  // the link register
+#endif
+}
+
+[[noreturn]] void end_with_report(const CrashTrace& trace) {
+  for (const auto& [number, name] : fatal_signals) static_cast<void>(std::signal(number, SIG_DFL));
+  for (const auto& [number, name] : fatal_signals)
+    if (number == trace.signal) write_crash_line(name, trace.text.view());
+  static_cast<void>(std::raise(trace.signal));
+  ::_exit(128 + trace.signal);  // the first process of a container ignores its own signals
+}
+
+void on_fatal_signal(int number, siginfo_t* cause, void* context) {
+  if (crash_trace != nullptr) end_with_report(*crash_trace);
   ::alarm(crash_report_seconds_max);  // ends the process if the reader of the line has stalled
   CrashTrace trace;
+  trace.signal = number;
+  crash_trace = &trace;
+  if (number == SIGSEGV)
+    undo_bad_call(reinterpret_cast<std::uintptr_t>(cause->si_addr),
+                  static_cast<ucontext_t*>(context)->uc_mcontext);
   _Unwind_Backtrace(append_frame, &trace);
-  for (const auto& [fatal, name] : fatal_signals)
-    if (fatal == number) write_crash_line(name, trace.text.view());
-  static_cast<void>(std::raise(number));
-  ::_exit(128 + number);  // the first process of a container ignores its own signals
+  end_with_report(trace);
 }
 
 }  // namespace
@@ -137,8 +167,8 @@ void report_crashes() {
   crash_context.priority = journal_prefix(JournalPriority::critical);
   static const SignalStack main_stack;
   struct sigaction action {};
-  action.sa_handler = on_fatal_signal;
-  action.sa_flags = static_cast<int>(SA_RESETHAND | SA_NODEFER | SA_ONSTACK);
+  action.sa_sigaction = on_fatal_signal;
+  action.sa_flags = SA_SIGINFO | SA_NODEFER | SA_ONSTACK;
   for (const auto& [number, name] : fatal_signals)
     if (struct sigaction earlier{};
         ::sigaction(number, nullptr, &earlier) == 0 && earlier.sa_handler == SIG_DFL)

@@ -24,7 +24,11 @@ std::size_t loop_count(const Config& config, const net::CgroupLimits& limits) {
   constexpr std::size_t loops_max = 256;
   if (config.loops) return *config.loops;
   const auto fits = [&config](std::size_t loops, std::uint64_t limit) {
-    const std::size_t engine_mib = node::engine_mib_within(limit, loops, config.memory_mib);
+    // An explicit size is not lowered. If it is too large even for one loop, it costs no loops.
+    const bool is_fixed = config.origins.contains("memory_mib") &&
+                          node::plan_memory(config.memory_mib << 20, 1).process <= limit;
+    const std::size_t engine_mib =
+        is_fixed ? config.memory_mib : node::engine_mib_within(limit, loops, config.memory_mib);
     return node::plan_memory(engine_mib << 20, loops).process <= limit;
   };
   std::size_t loops = std::min(net::usable_cpus(limits), loops_max);

@@ -49,6 +49,16 @@ TEST_CASE("the default loops fit the cgroup's memory limit, and are not lowered 
   }
 }
 
+TEST_CASE("the default loops leave room for an explicit memory_mib") {
+  Config config;
+  config.memory_mib = 512;
+  config.origins["memory_mib"] = Origin::file;
+  const std::uint64_t one_loop = node::plan_memory(config.memory_mib << 20, 1).process;
+  CHECK(loop_count(config, {.cpus = 64, .memory_bytes = one_loop}) == 1);
+  const net::CgroupLimits too_small{.cpus = 2, .memory_bytes = one_loop - 1};
+  CHECK(loop_count(config, too_small) == net::usable_cpus(too_small));
+}
+
 TEST_CASE("every line of the sample configuration is accepted when it is uncommented") {
   for (const Setting& setting : settings()) {
     const std::string line = toml_line(setting, setting.show(Config()));

@@ -34,6 +34,8 @@ constexpr Duration registering_time = 5s;
 constexpr Duration catching_up_max = 5s;
 /// With regions, the log on disk has all that this node has applied.
 constexpr Duration catching_up_max_with_regions = 3s;
+/// How long a removed node waits at its start for a member that says whether it was admitted.
+constexpr Duration admission_check_max = 15s;
 constexpr Duration no_view_warning_interval = 5s;
 constexpr Duration handing_over_max = 1s;
 /// So soon members of a cluster find whoever founds another at the address of one of theirs. Who
@@ -125,10 +127,18 @@ Task<Status> Control::begin(const bool& closing) {
   std::vector<PeerAddress> known;
   for (const cluster::Contact& contact : *contacts)
     known.push_back({contact.node, contact.host, contact.port});
-  if (const auto state = metadata_.state()) adopt(*state);
+  const auto state = metadata_.state();
+  if (state) adopt(*state);
   keys_.distribute();
   loop.peers().serve(*this);
-  if (auto reason = co_await monitor_.check_at_start(known)) {
+  std::optional<StopReason> reason = co_await monitor_.check_at_start(known);
+  const bool may_be_admitted = state && state->autopilot.enabled && state->removed.contains(self());
+  while (!reason && may_be_admitted && !closing &&
+         loop.clock().now() < begun_ + admission_check_max) {
+    co_await sleep_until(loop.clock(), loop.clock().now() + look_again);
+    reason = co_await monitor_.check_at_start(known);
+  }
+  if (reason) {
     if (reason->rejoin != cluster::Rejoin::never) co_return rejoin(reason->rejoin, reason->members);
     if (reason->permanent) co_await remember_refusal(reason->error.message);
     co_return reason->error;

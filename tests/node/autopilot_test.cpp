@@ -198,6 +198,23 @@ TEST_CASE("a node that an operator removed joins again only after admit", "[auto
   CHECK(cluster.machine(m4).disk().exists("/data0/removed/4/data/CURRENT"));
 }
 
+TEST_CASE("an admitted node joins again although its first probe gets no response", "[autopilot]") {
+  AutopilotStage stage(6, {.nodes = 4}, 600);
+  SimCluster& cluster = stage.cluster();
+  REQUIRE(cluster.carry_out(m1, cluster::StageLeave{m4}, 5s));
+  stage.await("the node has left", [&] { return cluster.failure(m4).has_value(); });
+  stage.pass(1s);
+  cluster.kill(m4);
+  REQUIRE(stage.command(cluster::AdmitMember{"n4"}).has_value());
+  stage.isolate({m4});
+  cluster.start(m4);
+  stage.pass(5s);
+  REQUIRE(!cluster.failure(m4).has_value());
+  cluster.network().heal();
+  stage.await_members(4);
+  CHECK(cluster.machine(m4).disk().exists("/data0/removed/4/data/CURRENT"));
+}
+
 TEST_CASE("a loss of data sets the mark only while a member is down", "[autopilot]") {
   AutopilotStage stage(7, {}, 600);
   stage.cluster().node(m1).metadata().note_data_loss();

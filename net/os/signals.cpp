@@ -7,8 +7,20 @@
 #include <utility>
 
 namespace ouro::net {
+namespace {
+
+void mask_reload_signal(int how) {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGHUP);
+  pthread_sigmask(how, &signals, nullptr);
+}
+
+}  // namespace
 
 const int reload_signal = SIGHUP;
+
+void defer_reload_signal() { mask_reload_signal(SIG_BLOCK); }
 
 struct Signals::Impl : std::enable_shared_from_this<Signals::Impl> {
   Impl(const asio::any_io_executor& executor, std::function<void(int)> callback)
@@ -30,9 +42,11 @@ struct Signals::Impl : std::enable_shared_from_this<Signals::Impl> {
 Signals::Signals(asio::any_io_executor executor, std::function<void(int)> on_signal)
     : impl_(std::make_shared<Impl>(executor, std::move(on_signal))) {
   impl_->wait();
+  mask_reload_signal(SIG_UNBLOCK);
 }
 
 Signals::~Signals() {
+  defer_reload_signal();
   impl_->ended = true;
   boost::system::error_code ignored;
   impl_->set.clear(ignored);

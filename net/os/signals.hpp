@@ -10,6 +10,10 @@ namespace ouro::net {
 
 extern const int reload_signal;  ///< SIGHUP
 
+/// Keeps SIGHUP pending, and so from ending the process, until a Signals exists. It applies to the
+/// calling thread, the threads that it starts, and a program that it executes.
+void defer_reload_signal();
+
 /// Calls back on `executor` for every SIGINT, SIGTERM and SIGHUP the process receives while this
 /// lives, with the signal's number. For use on that executor; at most one at a time in a process.
 class Signals {

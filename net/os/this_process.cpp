@@ -1,5 +1,7 @@
 #include "net/os/this_process.hpp"
 
+#include "net/os/signals.hpp"
+
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -87,6 +89,7 @@ Error restart_process() {
   sigset_t none;
   sigemptyset(&none);
   pthread_sigmask(SIG_SETMASK, &none, nullptr);
+  defer_reload_signal();
   // The path keeps the name of the process. The link also works if the file has been replaced.
   const std::filesystem::path link = "/proc/self/exe";
   for (const std::filesystem::path& program : {std::filesystem::read_symlink(link, error), link})

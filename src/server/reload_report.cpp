@@ -9,8 +9,10 @@
 
 #include <cerrno>
 #include <csignal>
+#include <sstream>
 #include <system_error>
 #include <thread>
+#include <utility>
 
 namespace ouro::server {
 namespace {
@@ -22,24 +24,51 @@ std::string reload_report_path(int pid) {
   return fmt::format("{}/reload-{}", directories.substr(0, directories.find(':')), pid);
 }
 
+Result<ReloadReport> read_reload_report(const std::string& path) {
+  const Result<std::string> text = net::read_credential_file(path, "reload report");
+  if (!text) return text.error();
+  ReloadReport report;
+  std::istringstream fields(*text);
+  if (!(fields >> report.started >> report.finished))
+    return Error{ErrorCode::corruption, path + " is not a reload report"};
+  std::getline(fields >> std::ws, report.error, '\0');
+  return report;
+}
+
 }  // namespace
 
-ReloadReporter::ReloadReporter() : path_(reload_report_path(::getpid())) { report({}); }
+ReloadReporter::ReloadReporter() : path_(reload_report_path(::getpid())) { write(); }
 
-void ReloadReporter::report(const std::string& error) {
+std::uint64_t ReloadReporter::start() {
+  ++report_.started;
+  write();
+  return report_.started;
+}
+
+void ReloadReporter::finish(std::uint64_t number, std::string error) {
+  if (number < report_.finished) return;
+  report_.finished = number;
+  report_.error = std::move(error);
+  write();
+}
+
+void ReloadReporter::write() const {
   if (path_.empty()) return;
-  const Status written = net::write_credential_file(path_, fmt::format("{} {}", reports_++, error),
-                                                    net::FileAccess::owner);
+  const Status written = net::write_credential_file(
+      path_, fmt::format("{} {} {}", report_.started, report_.finished, report_.error),
+      net::FileAccess::owner);
   if (!written)
     spdlog::warn(R"(msg="cannot report reloads to the service manager" why={:?})",
                  written.error().message);
 }
 
 Status reload_process(int pid, std::chrono::milliseconds timeout) {
-  const auto read = [path = reload_report_path(pid)] {
-    return net::read_credential_file(path, "reload report");
-  };
-  const Result<std::string> before = read();
+  const std::string path = reload_report_path(pid);
+  if (path.empty())
+    return Error{ErrorCode::invalid_argument,
+                 "--pid needs the node's RUNTIME_DIRECTORY: use `systemctl reload`, or name the "
+                 "node instead"};
+  const Result<ReloadReport> before = read_reload_report(path);
   if (!before && before.error().code != ErrorCode::not_found) return before.error();
   if (::kill(pid, SIGHUP) != 0)
     return Error{ErrorCode::io, fmt::format("cannot signal process {}: {}", pid,
@@ -52,12 +81,11 @@ Status reload_process(int pid, std::chrono::milliseconds timeout) {
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   while (std::chrono::steady_clock::now() < deadline) {
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
-    const Result<std::string> after = read();
+    const Result<ReloadReport> after = read_reload_report(path);
     if (!after) return after.error();
-    if (*after == *before) continue;
-    const std::string error = after->substr(after->find(' ') + 1);
-    if (error.empty()) return {};
-    return Error{ErrorCode::invalid_argument, error};
+    if (after->finished <= before->started) continue;
+    if (after->error.empty()) return {};
+    return Error{ErrorCode::invalid_argument, after->error};
   }
   return Error{ErrorCode::timeout,
                fmt::format("process {} did not finish its reload in time", pid)};

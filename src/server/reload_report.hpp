@@ -1,8 +1,9 @@
 // The outcome of a reload by SIGHUP, for the process that sent the signal. A signal has no
 // response, and systemd's reload command has no credentials for the REST API.
 //
-// The report is a file in the unit's RuntimeDirectory=: the number of reloads, a space, and the
-// last one's error, if it had one.
+// The report is a file in the unit's RuntimeDirectory=. Reloads can overlap, so they are numbered
+// as they start. The file has the last number that started, the highest that finished, and that
+// one's error, separated by spaces.
 #pragma once
 
 #include "base/result.hpp"
@@ -13,6 +14,11 @@
 
 namespace ouro::server {
 
+struct ReloadReport {
+  std::uint64_t started = 0, finished = 0;
+  std::string error;
+};
+
 /// Writes the reports of this process. It does nothing without $RUNTIME_DIRECTORY, and logs a
 /// report that it cannot write. For one thread.
 class ReloadReporter {
@@ -20,12 +26,16 @@ class ReloadReporter {
   /// Writes the first report, which shows that others will follow.
   ReloadReporter();
 
+  /// Returns the reload's number. Call it before the reload reads anything.
+  std::uint64_t start();
   /// `error` is empty if the reload succeeded.
-  void report(const std::string& error);
+  void finish(std::uint64_t number, std::string error);
 
  private:
+  void write() const;
+
   const std::string path_;
-  std::uint64_t reports_ = 0;
+  ReloadReport report_;
 };
 
 /// Sends SIGHUP to the node with process id `pid`, and returns the error that it reports. Error

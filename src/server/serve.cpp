@@ -89,7 +89,8 @@ class Run {
  public:
   Run(const ServeCommand& command, Config config, std::string address, net::IoWorld& world,
       node::Node& node, SpanExport& spans, ProcessBudget& budget, TlsService& tls,
-      ServiceManager& manager, StartupServer& startup, ProcessFaults& faults, api::CorsPolicy& cors)
+      ServiceManager& manager, StartupServer& startup, ProcessFaults& faults, api::CorsPolicy& cors,
+      ReloadReporter& reloads)
       : command_(command),
         config_(std::move(config)),
         address_(std::move(address)),
@@ -102,6 +103,7 @@ class Run {
         startup_(startup),
         faults_(faults),
         cors_(cors),
+        reloads_(reloads),
         nursery_(world.loop(0).executor(), world.loop(0).clock()) {}
 
   void begin() { nursery_.spawn(come_up()); }
@@ -165,8 +167,9 @@ class Run {
 
  private:
   Task<void> reload_unasked() {
+    const std::uint64_t number = reloads_.start();
     const Reload outcome = co_await reload();
-    reloads_.report(outcome.error);
+    reloads_.finish(number, outcome.error);
   }
 
   void fail_to_start(const Error& why) {
@@ -357,6 +360,7 @@ class Run {
   StartupServer& startup_;
   ProcessFaults& faults_;
   api::CorsPolicy& cors_;
+  ReloadReporter& reloads_;
   Status outcome_;
   std::atomic<bool> read_only_ = false;
   std::vector<std::unique_ptr<api::ReadOnly>> doors_;  // before what they let in
@@ -364,7 +368,6 @@ class Run {
   bool asked_ = false;  // by a signal
   bool opening_ = false, up_ = false, ending_ = false, quiet_ = false, drained_ = false;
   ClusterLog news_;
-  ReloadReporter reloads_;
   Nursery nursery_;
 };
 
@@ -408,6 +411,7 @@ void set_storage_threads(const Config& config, std::size_t loops, node::NodeConf
 }
 
 Status serve(const ServeCommand& command, const Config& config, ServiceManager& manager) {
+  ReloadReporter reloads;
   const Result<std::string> address = resolve_bind(config);
   if (!address) return address.error();
   ProcessBudget budget(config, net::read_cgroup_limits());
@@ -444,7 +448,7 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   };
   told.reload = [&running] { return running->reload_as_json(); };
   Result<std::unique_ptr<node::Node>> node = open_node(world, std::move(told), must_end);
-  if (!node && startup.report_failure(node.error())) run_until_signal(world);
+  if (!node && startup.report_failure(node.error())) run_until_signal(world, reloads);
   if (!node) return node.error();
   if (const Status ports = check_listen_ports(config, *address); !ports) leave(ports);
   (*node)->start();
@@ -452,7 +456,7 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   Status outcome;
   {
     Run run(command, config, *address, world, **node, spans, budget, **tls, manager, startup,
-            faults, cors);
+            faults, cors, reloads);
     running = &run;
     net::Signals signals(world.loop(0).executor(), [&run](int number) { run.on_signal(number); });
     manager.storage_opened();
@@ -471,6 +475,7 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
 }  // namespace
 
 int run_node(const ServeCommand& command, const Config& config) {
+  net::defer_reload_signal();
   use_huge_pages_for_heap();
   net::keep_files_private();
   ServiceManager manager;

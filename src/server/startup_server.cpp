@@ -40,9 +40,10 @@ bool is_disk_error(const Error& error) {
   });
 }
 
-void run_until_signal(net::IoWorld& world) {
-  const net::Signals signals(world.loop(0).executor(), [&world](int number) {
-    if (number != net::reload_signal) world.stop();
+void run_until_signal(net::IoWorld& world, ReloadReporter& reloads) {
+  const net::Signals signals(world.loop(0).executor(), [&world, &reloads](int number) {
+    if (number != net::reload_signal) return world.stop();
+    reloads.finish(reloads.start(), "storage failed: check the disk and restart the node");
   });
   world.run();
 }

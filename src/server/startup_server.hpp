@@ -8,6 +8,7 @@
 #include "net/io_world.hpp"
 #include "runtime/world.hpp"
 #include "server/config.hpp"
+#include "server/reload_report.hpp"
 #include "server/service_manager.hpp"
 
 #include <memory>
@@ -17,8 +18,8 @@ namespace ouro::server {
 /// Whether the operating system has reported a failed or read-only disk.
 bool is_disk_error(const Error& error);
 
-/// Runs the loops of a process without a node until SIGINT or SIGTERM.
-void run_until_signal(net::IoWorld& world);
+/// Runs the loops of a process without a node until SIGINT or SIGTERM. Reloads fail.
+void run_until_signal(net::IoWorld& world, ReloadReporter& reloads);
 
 /// Listens from the first report until close(). For use on `loop`. Construct it before the node is
 /// opened. Borrows its parts.

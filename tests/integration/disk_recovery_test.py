@@ -99,9 +99,12 @@ class FailedDiskTest(ThreeNodes):
         self.assertEqual(first.process.wait(120), 1, first.text())
         self.assertIn("exits to be restarted", first.text())
 
+        first.environment["RUNTIME_DIRECTORY"] = str(self.root)
         self.launch_on_failing_disk(first)  # the disk is still broken
         wait_for_reason(first, "already restarted")
         self.assertEqual([probe(first, path)[0] for path in ("/livez", "/readyz", "/v1/kv/test/k")], [200, 503, 503])
+        reload = run_ouro("config", "reload", "--pid", first.process.pid, RUNTIME_DIRECTORY=str(self.root))
+        self.assertEqual(reload.returncode, 1, reload.stderr)
         self.assertEqual(first.stop(), 1)
 
         (self.root / "failing").unlink()

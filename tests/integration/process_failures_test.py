@@ -79,11 +79,42 @@ class ProcessFailures(SecureNodesTest):
 
     def test_a_reload_by_signal_says_when_it_cannot_know_the_outcome(self):
         node = self.node()
-        node.environment.clear()
+        environment, node.environment = node.environment, {}
         node.start()
+        self.assertEqual(self.reload(node).returncode, 1)
+        node.environment = environment
         self.assertIn(b"does not report the outcome", self.reload(node).stderr)
         cluster.wait_until(lambda: "configuration reloaded" in node.log.read_text(), 30, "the reload")
         self.assertEqual(self.reload(node, pid=2**31 - 1).returncode, 1)
+
+    def node_with_slow_keys(self):
+        """Returns a node whose key command takes two seconds after it has read the key, the key, and its calls."""
+        node = cluster.Process("n1", self.security.parent / "n1")
+        self.addCleanup(node.stop)
+        node.environment["RUNTIME_DIRECTORY"] = str(node.directory.parent)
+        key, calls, command = (self.security / name for name in ("slow.key", "calls", "print-key"))
+        self.ouro("encryption", "keygen", key)
+        calls.touch()
+        command.write_text(f"#!/bin/sh\ncat {key}; echo >> {calls}; sleep 2\n")
+        command.chmod(0o700)
+        node.arguments += ["--encryption-key-command", str(command)]
+        return node, key, calls.read_text
+
+    def test_a_reload_does_not_take_the_outcome_of_an_earlier_one(self):
+        node, key, calls = self.node_with_slow_keys()
+        node.start()
+        before = calls()
+        node.process.send_signal(signal.SIGHUP)
+        cluster.wait_until(lambda: calls() != before, 30, "the first reload has read the key")
+        key.write_text("not a key")
+        self.assertEqual(self.reload(node).returncode, 1)
+
+    def test_a_reload_during_the_start_waits_for_it(self):
+        node, _, calls = self.node_with_slow_keys()
+        node.launch()
+        cluster.wait_until(calls, cluster.START_SECONDS, "the start has read the key")
+        self.assertEqual(self.reload(node).returncode, 0)
+        cluster.wait_until(node.is_ready, cluster.START_SECONDS, "n1 serves")
 
 
 if __name__ == "__main__":

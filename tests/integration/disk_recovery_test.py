@@ -14,12 +14,18 @@ import cluster
 from cluster import run_ouro, wait_until
 
 # Syncs block while the file HANGING exists, and fail with EIO while the file FAILING exists.
+# The directory "runtime" stands for another file system.
 FAILING_DISK_SOURCE = """
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 static int sync_unless_failing(long call, int file) {
+  char link[32], path[4096] = "";
+  snprintf(link, sizeof link, "/proc/self/fd/%d", file);
+  if (readlink(link, path, sizeof path - 1) > 0 && strstr(path, "/runtime")) return 0;
   while (access(getenv("HANGING"), F_OK) == 0) usleep(50000);
   if (access(getenv("FAILING"), F_OK) != 0) return syscall(call, file);
   errno = EIO;
@@ -99,11 +105,12 @@ class FailedDiskTest(ThreeNodes):
         self.assertEqual(first.process.wait(120), 1, first.text())
         self.assertIn("exits to be restarted", first.text())
 
-        first.environment["RUNTIME_DIRECTORY"] = str(self.root)
+        (self.root / "runtime").mkdir()
+        first.environment["RUNTIME_DIRECTORY"] = str(self.root / "runtime")
         self.launch_on_failing_disk(first)  # the disk is still broken
         wait_for_reason(first, "already restarted")
         self.assertEqual([probe(first, path)[0] for path in ("/livez", "/readyz", "/v1/kv/test/k")], [200, 503, 503])
-        reload = run_ouro("config", "reload", "--pid", first.process.pid, RUNTIME_DIRECTORY=str(self.root))
+        reload = run_ouro("config", "reload", "--pid", first.process.pid, **first.environment)
         self.assertEqual(reload.returncode, 1, reload.stderr)
         self.assertEqual(first.stop(), 1)
 

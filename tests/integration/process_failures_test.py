@@ -89,8 +89,7 @@ class ProcessFailures(SecureNodesTest):
 
     def node_with_slow_keys(self):
         """Returns a node whose key command takes two seconds after it has read the key, the key, and its calls."""
-        node = cluster.Process("n1", self.security.parent / "n1")
-        self.addCleanup(node.stop)
+        node = self.process("n1", secure=False)
         node.environment["RUNTIME_DIRECTORY"] = str(node.directory.parent)
         key, calls, command = (self.security / name for name in ("slow.key", "calls", "print-key"))
         self.ouro("encryption", "keygen", key)

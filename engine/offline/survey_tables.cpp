@@ -65,8 +65,8 @@ class TablesSurvey {
     const FileMeta& meta = table.meta;
     const std::string of =
         meta.table < survey_.tables.size() ? " of " + survey_.tables[meta.table].name : "";
-    return std::to_string(meta.entries) + " entries" + of + " from " + quoted(meta.smallest) +
-           " to " + quoted(meta.largest);
+    return std::to_string(meta.entries) + " entries" + of + " from " +
+           engine::quoted(meta.smallest) + " to " + engine::quoted(meta.largest);
   }
 
   /// Verifies a value file the first time that a table file points into it.

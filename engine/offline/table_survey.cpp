@@ -131,7 +131,8 @@ void SalvageIterator::skip_damage() {
     if (!value && value.error().code != ErrorCode::corruption) value_status_ = value.error();
     if (value || !value_status_) break;
     if (count++ == 0)
-      first = value.error().message + "; the value of " + quoted(source_.entry().key) + " is lost";
+      first = value.error().message + "; the value of " + engine::quoted(source_.entry().key) +
+              " is lost";
   }
   if (count > 1) first += ", and those of the next " + std::to_string(count - 1) + " entries";
   // A lost value file affects keys all over the table.
@@ -150,9 +151,9 @@ void SalvageIterator::skip_damaged_blocks() {
   }
   if (what.empty()) return;
   std::string keys =
-      last_key_.empty() ? "from the start of the file" : "after " + quoted(last_key_);
-  keys +=
-      source_.valid() ? " and before " + quoted(source_.entry().key) : " to the end of the file";
+      last_key_.empty() ? "from the start of the file" : "after " + engine::quoted(last_key_);
+  keys += source_.valid() ? " and before " + engine::quoted(source_.entry().key)
+                          : " to the end of the file";
   lost_.push_back(what + "; keys " + keys + " were in the unreadable part");
 }
 

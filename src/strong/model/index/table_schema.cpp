@@ -104,8 +104,9 @@ std::shared_ptr<const RowSchema> make_table_schema(const IndexSpec& spec) {
   for (const std::string& marked : attributes) {
     const std::optional<dynamodb::Type> type = dynamodb::type_named(marked.substr(0, 1));
     if (!type || !dynamodb::is_ordered(*type)) return nullptr;
-    (&marked == attributes.data() ? key.partition : key.sort.emplace()) = {
-        marked.substr(1), static_cast<cluster::KeyType>(marked[0])};
+    cluster::KeyAttribute& attribute =
+        &marked == attributes.data() ? key.partition : key.sort.emplace();
+    attribute = {marked.substr(1), static_cast<cluster::KeyType>(marked[0])};
   }
   return std::make_shared<const SecondaryIndexSchema>(spec.name, std::move(key));
 }

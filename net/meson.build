@@ -7,7 +7,7 @@ net_units = {
     'os/file_limit.cpp',
     'os/journal.cpp',
     'os/io_clock.cpp', 'os/timer_queue.cpp',
-    'os/machine_limits.cpp',
+    'os/machine_limits.cpp', 'os/mounts.cpp',
     'os/process_resources.cpp',
     'os/signals.cpp',
     'os/this_process.cpp',

@@ -1,11 +1,11 @@
 #include "net/os/machine_limits.hpp"
 
+#include "net/os/mounts.hpp"
+
 #include <sched.h>
 
 #include <algorithm>
 #include <fstream>
-#include <iterator>
-#include <sstream>
 #include <thread>
 #include <vector>
 
@@ -30,25 +30,18 @@ std::optional<std::string> own_cgroup(const std::string& root, const std::string
   return std::nullopt;
 }
 
-/// The directories of the process's group and of those ancestors that are mounted. Lines of
-/// mountinfo are "id parent device root mount-point ... - type source options" (proc(5)).
+/// The directories of the process's group and of those ancestors that are mounted.
 std::vector<std::string> cgroup_directories(const std::string& root,
                                             const std::string& controller) {
   const std::optional<std::string> group = own_cgroup(root, controller);
   if (!group) return {};
-  std::ifstream file(root + "/proc/self/mountinfo");
-  for (std::string line; std::getline(file, line);) {
-    std::istringstream words(line);
-    const std::vector<std::string> fields(std::istream_iterator<std::string>{words}, {});
-    constexpr std::size_t fields_min = 10;
-    if (fields.size() < fields_min) continue;
-    const std::string& type = fields[fields.size() - 3];
+  for (const Mount& mount : read_mounts(root)) {
     const bool wanted = controller.empty()
-                            ? type == "cgroup2"
-                            : type == "cgroup" && lists_controller(fields.back(), controller);
-    const std::string mounted = fields[3] == "/" ? "" : fields[3];
+                            ? mount.type == "cgroup2"
+                            : mount.type == "cgroup" && lists_controller(mount.options, controller);
+    const std::string mounted = mount.subtree == "/" ? "" : mount.subtree;
     if (!wanted || !(*group + "/").starts_with(mounted + "/")) continue;
-    const std::string mount_point = root + fields[4];
+    const std::string mount_point = root + mount.point;
     std::vector<std::string> directories{mount_point};
     for (std::string below = group->substr(mounted.size()); below.size() > 1;
          below.resize(below.rfind('/')))

@@ -2,6 +2,7 @@
 
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
+#include "net/os/mounts.hpp"
 #include "node/directory_layout.hpp"
 
 #include <fmt/format.h>
@@ -73,6 +74,14 @@ std::string restrict_top(const std::string& directory, const struct stat& status
 }
 
 }  // namespace
+
+Status check_outlives_service(const std::string& directory) {
+  if (!net::is_in_private_tmp(directory)) return {};
+  return Error{ErrorCode::invalid_argument,
+               directory +
+                   " is in the service's private temporary directory, which systemd "
+                   "deletes at every stop: choose a directory outside /tmp and /var/tmp"};
+}
 
 Result<std::vector<std::string>> restrict_data_directory(const std::string& directory) {
   std::vector<std::string> warnings;

@@ -1,4 +1,4 @@
-// Makes a data directory private before a node opens it.
+// Checks a data directory and makes it private before a node opens it.
 #pragma once
 
 #include "base/result.hpp"
@@ -7,6 +7,9 @@
 #include <vector>
 
 namespace ouro::server {
+
+/// Fails if systemd deletes `directory` when the service stops. An empty path passes.
+Status check_outlives_service(const std::string& directory);
 
 /// Volume managers create the directory with mode 0755, or add group bits to every file at each
 /// mount. This removes group and other permissions from the node's entries, and from `directory`

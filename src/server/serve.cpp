@@ -313,7 +313,7 @@ class Run {
     if (config_.join.empty()) return;
     std::string places;
     for (const PeerPlace& place : config_.join)
-      places += fmt::format("{}{}:{}", places.empty() ? "" : ", ", place.host, place.port);
+      places += (places.empty() ? "" : ", ") + place_text(place);
     spdlog::info(
         "msg=\"requesting to join the cluster, unless already a member\" asks={:?} listens={} "
         "data={:?}",
@@ -410,6 +410,13 @@ void set_storage_threads(const Config& config, std::size_t loops, node::NodeConf
   told.compaction_threads = threads.compaction;
 }
 
+void set_machine(net::IoWorld& world, node::NodeConfig& told) {
+  told.machine_boot = net::monotonic_clock_id();
+  told.resolve = [&world](std::string host, Instant deadline) {
+    return net::host_addresses(world.control(), std::move(host), deadline);
+  };
+}
+
 Status serve(const ServeCommand& command, const Config& config, ServiceManager& manager) {
   ReloadReporter reloads;
   const Result<std::string> address = resolve_bind(config);
@@ -436,10 +443,7 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   told.cors = &cors;
   told.faults = [&faults] { return faults.current(); };
   told.trust = [&tls] { return (*tls)->trust_document(); };
-  told.machine_boot = net::monotonic_clock_id();
-  told.resolve = [&world](std::string host, Instant deadline) {
-    return net::host_addresses(world.control(), std::move(host), deadline);
-  };
+  set_machine(world, told);
   set_master_key_source(config, told);
   told.resources = [&budget, &tls] {
     Resources found = budget.resources();
@@ -481,7 +485,9 @@ int run_node(const ServeCommand& command, const Config& config) {
   ServiceManager manager;
   start_log(config.log_level, config.log_format);
   manager.opening_storage();
-  const Status served = serve(command, config, manager);
+  Status served = check_outlives_service(config.data_dir);
+  if (served) served = check_outlives_service(config.audit_dir);
+  if (served) served = serve(command, config, manager);
   if (!served) print_fatal(served.error().message);
   flush_log();
   return served ? EXIT_SUCCESS : EXIT_FAILURE;

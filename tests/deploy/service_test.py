@@ -125,6 +125,22 @@ class Failures(MachineTest):
         self.assertNotEqual(self.node.shell("systemctl start ouro", check=False).returncode, 0)
         self.assertIn("master.key", journal(self.node, "--priority=err"))
 
+    def test_a_node_rejects_a_data_directory_that_systemd_would_delete(self):
+        node = self.installed()
+        node.shell("""sed -i 's|^data_dir = .*|data_dir = "/var/tmp/data"|' /etc/ouro/ouro.toml""")
+        self.assertNotEqual(node.shell("systemctl start ouro", check=False).returncode, 0)
+        self.assertIn("deletes at every stop", journal(node, "--priority=err"))
+
+    def test_a_reload_takes_the_flags_of_the_unit_into_account(self):
+        node = self.installed()
+        node.shell("""printf '%s\\n' 'bind = "0.0.0.0"' 'advertise = "localhost"' >> /etc/ouro/ouro.toml;"""
+                   " mkdir /etc/systemd/system/ouro.service.d")
+        node.write("/etc/systemd/system/ouro.service.d/flags.conf",
+                   "[Service]\nExecStart=\nExecStart=/usr/bin/ouro serve --config /etc/ouro/ouro.toml --insecure\n")
+        node.shell("systemctl daemon-reload")
+        node.start_node()
+        self.assertEqual(node.shell("systemctl reload ouro", check=False).returncode, 0, node.log())
+
     def check_crash(self, release):
         self.start(release)
         self.node.shell(f"kill -SEGV {self.pid}")

@@ -1,5 +1,6 @@
 #include "net/http/http_server.hpp"
 
+#include "base/address_text.hpp"
 #include "net/http/http_connection.hpp"
 #include "net/http/http_handshakes.hpp"
 #include "net/os/file_limit.hpp"
@@ -32,8 +33,8 @@ Error listen_error(const HttpServerOptions& options, std::string_view step,
   ErrorCode code = ErrorCode::io;
   if (error == asio::error::address_in_use) code = ErrorCode::exists;
   if (error == asio::error::access_denied) code = ErrorCode::denied;
-  std::string message = "http listener " + options.host + ":" + std::to_string(options.port) +
-                        ": " + std::string(step) + ": " + error.message();
+  std::string message = "http listener " + address_text(options.host, options.port) + ": " +
+                        std::string(step) + ": " + error.message();
   if (code == ErrorCode::exists)
     message += ": choose another port or stop the process that listens on it";
   return Error{code, std::move(message)};

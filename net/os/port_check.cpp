@@ -1,5 +1,7 @@
 #include "net/os/port_check.hpp"
 
+#include "base/address_text.hpp"
+
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 
@@ -28,7 +30,8 @@ Status check_port(const std::string& host, std::uint16_t port) {
   if (!error) acceptor.set_option(Tcp::acceptor::reuse_address(true), error);
   if (!error) acceptor.bind(found.begin()->endpoint(), error);
   if (!error) return {};
-  return Error{ErrorCode::io, "cannot listen on " + host + ":" + service + ": " + error.message()};
+  return Error{ErrorCode::io,
+               "cannot listen on " + address_text(host, port) + ": " + error.message()};
 }
 
 }  // namespace ouro::net

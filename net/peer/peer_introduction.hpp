@@ -1,6 +1,7 @@
 // Asking somebody of whom only the address is known: one connection, one request, one answer.
 #pragma once
 
+#include "base/address_text.hpp"
 #include "net/peer/peer_connection.hpp"
 #include "net/peer/pending_calls.hpp"
 #include "runtime/peers.hpp"
@@ -34,7 +35,7 @@ class PeerIntroduction final : public PeerConnection::Events {
   bool wants_frames() override { return true; }
   void on_closed(const Error& reason) override;
   void end(Result<Message> outcome);
-  std::string name() const { return host_ + ":" + std::to_string(port_); }
+  std::string name() const { return address_text(host_, port_); }
 
   PeerContext& context_;
   const std::string host_;

@@ -1,5 +1,6 @@
 #include "net/peer/peer_link.hpp"
 
+#include "base/address_text.hpp"
 #include "runtime/post.hpp"
 
 #include <algorithm>
@@ -24,8 +25,8 @@ PeerLink::~PeerLink() {
 }
 
 std::string PeerLink::name() const {
-  return "node " + std::to_string(to_integer(address_.node)) + " at " + address_.host + ":" +
-         std::to_string(address_.port);
+  return "node " + std::to_string(to_integer(address_.node)) + " at " +
+         address_text(address_.host, address_.port);
 }
 
 void PeerLink::call(Message request, Instant deadline, Done done) {

@@ -1,5 +1,6 @@
 #include "net/peer/peer_server.hpp"
 
+#include "base/address_text.hpp"
 #include "net/peer/peer_keys.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/not_served.hpp"
@@ -20,7 +21,7 @@ constexpr auto accept_pause = std::chrono::milliseconds(100);
 
 Error listen_error(const tcp::endpoint& endpoint, const error_code& error) {
   const bool taken = error == asio::error::address_in_use;
-  const std::string where = endpoint.address().to_string() + ":" + std::to_string(endpoint.port());
+  const std::string where = address_text(endpoint.address().to_string(), endpoint.port());
   return Error{taken ? ErrorCode::busy : ErrorCode::io,
                "listen on " + where + ": " + error.message() +
                    (taken ? " (another process listens there: choose another port)" : "")};

@@ -1,5 +1,6 @@
 #include "server/config.hpp"
 
+#include "base/address_text.hpp"
 #include "base/suggest.hpp"
 #include "server/identity_config.hpp"
 #include "server/settings.hpp"
@@ -309,10 +310,7 @@ std::string toml_quoted(std::string_view text) {
   return out + "\"";
 }
 
-std::string place_text(const PeerPlace& place) {
-  const bool is_ipv6 = place.host.find(':') != place.host.npos;
-  return fmt::format(fmt::runtime(is_ipv6 ? "[{}]:{}" : "{}:{}"), place.host, place.port);
-}
+std::string place_text(const PeerPlace& place) { return address_text(place.host, place.port); }
 
 Result<Config> parse_config(std::string_view text, const std::string& file) try {
   const toml::table root = toml::parse(text, file);

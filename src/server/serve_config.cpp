@@ -13,6 +13,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
@@ -35,6 +37,19 @@ Status apply_flags(const ServeCommand& command, Config& config) {
   return {};
 }
 
+/// Removes what --join has around a host: the brackets of an IPv6 address, and the peer port.
+Result<std::string> bare_host(const std::string& text, std::uint16_t peer_port) {
+  const bool is_ipv6 = !text.starts_with('[') && std::ranges::count(text, ':') > 1;
+  const Result<PeerPlace> place = parse_peer_place(is_ipv6 ? "[" + text + "]" : text);
+  const bool has_port = place && !is_ipv6 && !text.ends_with(']') && text != place->host;
+  if (place && text.find(' ') == std::string::npos && (!has_port || place->port == peer_port))
+    return place->host;
+  return Error{ErrorCode::invalid_argument,
+               fmt::format("advertise: {:?} is not a host name or an IP address; other nodes "
+                           "connect to that host on peer_port, or as their peer_address_map says",
+                           text)};
+}
+
 Status settle_addresses(Config& config) {
   if (config.founds()) {
     if (!config.bind) config.bind = config.node().host;
@@ -42,7 +57,13 @@ Status settle_addresses(Config& config) {
   }
   std::string& host = config.alone.host;
   if (!config.bind) config.bind = "127.0.0.1";
+  if (config.bind->starts_with('[') && config.bind->ends_with(']'))
+    config.bind = config.bind->substr(1, config.bind->size() - 2);
   if (host.empty()) host = *config.bind;
+  // A node without --join works with any text, as long as it stays alone.
+  const Result<std::string> bare = bare_host(host, config.alone.peer_port);
+  if (!bare && !config.join.empty()) return bare.error();
+  if (bare) host = *bare;
   if (is_wildcard(host))
     return Error{
         ErrorCode::invalid_argument,

@@ -120,6 +120,28 @@ TEST_CASE("an address that others can reach is refused unless it is accepted by 
   CHECK(settle_config(command, std::nullopt).has_value());
 }
 
+TEST_CASE("a node that joins advertises a host, without brackets or a port") {
+  ServeCommand command;
+  command.settings = {{"join", "db0"}, {"bind", "[::1]"}};
+  const std::map<std::string, std::string> hosts{{"db1", "db1"},
+                                                 {"db1:7170", "db1"},
+                                                 {"fd00::1", "fd00::1"},
+                                                 {"[fd00::1]", "fd00::1"},
+                                                 {"[fd00::1]:7170", "fd00::1"}};
+  for (const auto& [text, host] : hosts) {
+    command.settings["advertise"] = text;
+    const Result<Config> config = settle_config(command, std::nullopt);
+    REQUIRE(config.has_value());
+    CHECK(config->node().host == host);
+    CHECK(*config->bind == "::1");
+  }
+  for (const char* text : {"db1:7070", "[fd00::1]:7070", "http://db1", "http://db1:7170", "a b"}) {
+    CAPTURE(text);
+    command.settings["advertise"] = text;
+    CHECK(!settle_config(command, std::nullopt).has_value());
+  }
+}
+
 TEST_CASE("an address that nobody can dial is not told to others") {
   ServeCommand command;
   command.settings["insecure"] = "true";

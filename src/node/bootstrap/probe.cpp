@@ -1,5 +1,6 @@
 #include "node/bootstrap/probe.hpp"
 
+#include "base/address_text.hpp"
 #include "cluster/cluster_wire.hpp"
 #include "cluster/state/rules.hpp"
 #include "cluster/state/shared_fields.hpp"
@@ -168,8 +169,7 @@ Result<PeerReport> decode_report(const Message& message) {
 }
 
 std::string address_text(const Seed& address) {
-  const bool ipv6 = address.host.find(':') != std::string::npos;
-  return (ipv6 ? "[" + address.host + "]" : address.host) + ":" + std::to_string(address.port);
+  return ouro::address_text(address.host, address.port);
 }
 
 Seed address_of(const NodeDescription& node) {

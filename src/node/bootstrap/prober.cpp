@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <string_view>
 #include <utility>
 
 namespace ouro::node {
@@ -22,8 +23,11 @@ void ContactFailures::add(const Seed& address, const Error& error) {
   if (++count_ > named_failures_max) return;
   if (!named_.empty()) named_ += "; ";
   // The transport's own errors begin with the address.
-  if (!error.message.starts_with(address.host + ":")) named_ += address_text(address) + ": ";
-  named_ += error.message;
+  const std::string name = address_text(address);
+  std::string_view cause = error.message;
+  if (cause.starts_with(name)) cause.remove_prefix(name.size());
+  cause.remove_prefix(std::min(cause.find_first_not_of(": "), cause.size()));
+  named_.append(name).append(": ").append(cause);
 }
 
 std::string ContactFailures::text() const {

@@ -1,4 +1,5 @@
 """Formats the results of bench/report as Markdown."""
+import re
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
@@ -15,6 +16,7 @@ INDEX_WORKLOADS = {"query": "query", "build": "index build"}
 ITEM_REQUESTS = {"GetItem": "GetItem", "PutItem": "PutItem"}
 ENGINE_WORKLOADS = {"fillrandom": "put", "get": "get", "get_missing": "get of a missing key",
                     "scan": "scan of ten keys", "durable": "synced put"}
+COLD_REQUESTS = {"GET": "GET", "query": "Query of an index", "page": "Page in key order"}
 HEAVY_LOADS = {"batches": "Batches of 1,000 writes", "hot-key": "A hot key", "scans": "Scans", "values": "8 MB values"}
 
 
@@ -158,16 +160,27 @@ COMPARISONS = (
 )
 
 
-def summary(results: Mapping[str, Result]) -> str:
+def speed_text(title: str, speed: float) -> str:
+    return f"**{title} {speed:.2f}×**" if round(speed, 2) < 1 else f"{title} {speed:.1f}×"
+
+
+def cold_row(page: str) -> list[str]:
+    """`bench/cold.py --real` needs a cgroup and is run by hand, so its figures come from their table in the page."""
+    figures = []
+    for title, label in COLD_REQUESTS.items():
+        ((own, peer),) = re.findall(rf"^\| {label} \| ([\d,]+) \| [\d,]+ \| ([\d,]+) \|$", page, re.M)
+        figures.append(speed_text(title, int(own.replace(",", "")) / int(peer.replace(",", ""))))
+    return ["Cold data, one node", "MongoDB", "Throughput", ", ".join(figures)]
+
+
+def summary(results: Mapping[str, Result], page: str) -> str:
     rows = []
     for each in COMPARISONS:
         result = results.get(each.section)
         figures = []
         for at, (title, speed) in enumerate(each.speeds(result) if result else []):
-            if round(speed, 2) < 1:
-                figures.append(f"**{title} {speed:.2f}×**")
-            elif at < each.shown:
-                figures.append(f"{title} {speed:.1f}×")
+            if round(speed, 2) < 1 or at < each.shown:
+                figures.append(speed_text(title, speed))
         peer = report_ycsb.PEERS.get(each.peer, each.peer)
         text = ", ".join(figures) or "Not measured"
         for server, name in ((each.own, "Ouro"), (each.peer, "the peer")):
@@ -175,7 +188,7 @@ def summary(results: Mapping[str, Result]) -> str:
                 text += f"; {failed:,} requests to {name} failed"
         if figures or each.shown:
             rows.append([each.title, peer, each.measure(), text])
-    return table(["Ouro", "Peer", "Measure", "Relative to the peer"], rows)
+    return table(["Ouro", "Peer", "Measure", "Relative to the peer"], [*rows, cold_row(page)])
 
 
 def provenance(results: Mapping[str, Result]) -> str:
@@ -188,8 +201,8 @@ def provenance(results: Mapping[str, Result]) -> str:
     return "".join(f"{run}. The measurements took {minutes:.0f} minutes." for run in runs)
 
 
-def blocks(results: Mapping[str, Result]) -> dict[str, str]:
-    """The text for each pair of markers."""
+def blocks(results: Mapping[str, Result], page: str) -> dict[str, str]:
+    """The text for each pair of markers. `page` is the text of docs/benchmarks.md."""
     short = {name: result for name, result in results.items() if name != "ycsb"}
-    return {"run": provenance(short), "summary": summary(results),
+    return {"run": provenance(short), "summary": summary(results, page),
             **{name: f"{TABLES[name](result)}\n\n{result.setup}" for name, result in results.items()}}

@@ -1,7 +1,7 @@
 # Which packages Ouro needs on which system, and how they are installed. Sourced by the other scripts.
 #
-# Debian 12's names and versions were checked on Debian 12. Those of Debian 13 and Ubuntu 24.04 are
-# from their package lists and were not built on.
+# All lists were checked on Debian 12, and those of the build and the core tests on Debian 13. The names
+# for Ubuntu 24.04 are from its package lists and were not built on.
 # shellcheck shell=bash
 
 # Prints debian-12, debian-13, ubuntu-24.04, or what the machine calls itself.
@@ -199,8 +199,8 @@ ensure_packages() {
   "${as_root[@]}" apt-get install -y -q --no-remove --no-install-recommends $names
 }
 
-# The options with which every script configures a new build. On Debian 12 with its own compiler,
-# warnings are errors as in scripts/test, so that scripts/test reuses the objects.
+# The options with which every script configures a build, so that each reuses the others' objects.
+# Warnings are errors only on Debian 12 with its own compiler, which CI checks.
 # shellcheck disable=SC2034
 from_nothing=(-Dunity=on -Dunity_size=40)
 if [ "$(system_name)" = debian-12 ] && [ -z "${CXX:-}${CXXFLAGS:-}" ]; then

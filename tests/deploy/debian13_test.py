@@ -69,7 +69,10 @@ class Debian13(unittest.TestCase):
         self.assertEqual(demo.stop(), 0, demo.output())
 
     def test_the_core_tests_pass(self):
+        program = self.root.file(f"{HOME}/ouro/build/ouro")
+        built = program.stat().st_mtime
         self.run_visibly(f"scripts/test {JOBS}")
+        self.assertEqual(program.stat().st_mtime, built, "the tests built the program again")
 
     def test_the_package_builds_and_installs(self):
         self.run_visibly(f"scripts/package {JOBS}; sudo apt-get install -y ./build/packages/ouro_*.deb")

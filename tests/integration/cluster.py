@@ -67,6 +67,12 @@ def tls_context(ca_file):
     return context
 
 
+def clear_tls_errors(context):
+    """Python 3.13 leaves a broken connection's error in OpenSSL's queue, where it fails the thread's next read on a
+    healthy one. That request would then be sent twice. A new TLS object clears the queue."""
+    context.wrap_bio(ssl.MemoryBIO(), ssl.MemoryBIO(), server_hostname="localhost")
+
+
 class Node:
     """One member, asked over HTTP. A connection is kept and made again when it broke."""
 
@@ -110,6 +116,8 @@ class Node:
                 return answer
             except (OSError, http.client.HTTPException):
                 self.disconnect()
+                if self.tls:
+                    clear_tls_errors(self.tls)
                 if fresh or last_try:
                     raise
 

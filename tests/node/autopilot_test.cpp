@@ -202,6 +202,9 @@ TEST_CASE("an admitted node joins again although its first probe gets no respons
   AutopilotStage stage(6, {.nodes = 4}, 600);
   SimCluster& cluster = stage.cluster();
   REQUIRE(cluster.carry_out(m1, cluster::StageLeave{m4}, 5s));
+  const Result<cluster::TopologyPlan> plan = cluster.plan(m1, 5s);
+  REQUIRE(plan.has_value());
+  REQUIRE(cluster.commit(m1, plan->hash, 5s).has_value());
   stage.await("the node has left", [&] { return cluster.failure(m4).has_value(); });
   stage.pass(1s);
   cluster.kill(m4);

@@ -23,7 +23,7 @@ std::vector<Mount> read_mounts(const std::string& root) {
 }
 
 bool is_in_private_tmp(const std::string& path) {
-  std::error_code error;  // whoever opens the path reports it
+  std::error_code error;  // reported when the path is opened
   const std::filesystem::path absolute = std::filesystem::absolute(path, error);
   const std::string real = std::filesystem::weakly_canonical(absolute, error).string() + "/";
   Mount innermost;

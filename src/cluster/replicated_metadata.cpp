@@ -1,5 +1,6 @@
 #include "cluster/replicated_metadata.hpp"
 
+#include "base/address_text.hpp"
 #include "base/check.hpp"
 #include "base/published.hpp"
 #include "cluster/call.hpp"
@@ -235,7 +236,7 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
                          begins.registration.run != parts.run;
     if (!another) co_return Status();
     const ProcessName before{begins.node, known->run};
-    const std::string where = known->host + ":" + std::to_string(known->peer_port);
+    const std::string where = address_text(known->host, known->peer_port);
     bool runs = before == ProcessName{parts.self, parts.run};
     if (!runs) {
       const Instant end = parts.loop.clock().now() +

@@ -13,11 +13,6 @@ std::string hex16(std::uint64_t value) {
   return text;
 }
 
-std::string address_text(const std::string& host, std::uint16_t port) {
-  const bool is_ipv6 = host.find(':') != host.npos;
-  return (is_ipv6 ? "[" + host + "]" : host) + ":" + std::to_string(port);
-}
-
 std::optional<unsigned> parse_number(std::string_view text) {
   if (text.empty() || text.size() > 9) return std::nullopt;
   unsigned value = 0;

@@ -2,6 +2,7 @@
 // runtime/time_text.hpp.)
 #pragma once
 
+#include "base/address_text.hpp"
 #include "base/text.hpp"
 
 #include "runtime/time_text.hpp"
@@ -18,9 +19,7 @@ namespace ouro::api {
 /// 16 lower-case hexadecimal digits.
 std::string hex16(std::uint64_t value);
 
-/// "10.0.0.1:7070", "[::1]:7070"
-std::string address_text(const std::string& host, std::uint16_t port);
-
+using ouro::address_text;
 using ouro::is_utf8;
 
 /// A decimal number without sign of at most 9 digits, or nothing.

@@ -1,5 +1,6 @@
 #include "cluster/planning/autopilot_checks.hpp"
 
+#include "base/address_text.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/state/arc_lists.hpp"
@@ -129,8 +130,8 @@ Objection claim_objection(const State& state, const AutopilotFacts& facts, const
   const auto numbered = [&number] { return std::string("n").append(std::to_string(number)); };
   while (is_taken(numbered())) ++number;
   return {RefusalReason::name_in_use,
-          "an empty node at " + claim.registration.host + ":" +
-              std::to_string(claim.registration.peer_port) +
+          "an empty node at " +
+              address_text(claim.registration.host, claim.registration.peer_port) +
               " wants the name of this running member, which keeps " +
               arc_list_text(state, {holder}) +
               ": stop the member to have it replaced, or start the empty node under another name",

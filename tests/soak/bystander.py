@@ -31,13 +31,20 @@ class Notes(Application):
         self.read(f"k{self.rng.randrange(len(self.ledger.writes))}")
 
     def history_problems(self) -> list[str]:
-        began = time.monotonic()
+        """The history grows during the run, so the time limit applies to each step of the reader."""
+        began = progressed = time.monotonic()
+        expected = self.ledger.acknowledged_puts(began)
         puts: set[tuple[str, str]] = set()
         with self.bucket.watch(since=self.first_cursor, values=True) as watch:
-            while self.ledger.check_history(puts, began) and time.monotonic() < began + checks.CALL_SECONDS:
-                if event := watch.next(1):
-                    puts |= {(event.key.decode(), value) for value in self.decode_all(event.values)}
-        return self.ledger.check_history(puts, began)
+            while len(puts) < len(expected) and time.monotonic() < progressed + checks.CALL_SECONDS:
+                if not (event := watch.next(1)):
+                    continue
+                if event.kind == "resync":
+                    return [f"the watch reports lost changes after {len(puts)} of {len(expected)} writes"]
+                if new := ({(event.key.decode(), value) for value in self.decode_all(event.values)} & expected) - puts:
+                    puts |= new
+                    progressed = time.monotonic()
+        return self.ledger.check_history(puts, began) if puts != expected else []
 
 
 class Invoices(Orders):

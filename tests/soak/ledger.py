@@ -74,11 +74,14 @@ class Registers(Ledger):
         values = {value for number in range(size) for value in contents.get(f"{name}-{number}", [None])}
         return self.check_key(name, values, read)
 
+    def acknowledged_puts(self, before: float) -> set[tuple[str, str]]:
+        return {(key, write.value) for key, writes in list(self.writes.items()) for write in writes
+                if write.acknowledged < before and write.value is not None}
+
     def check_history(self, puts: set[tuple[str, str]], began: float) -> list[str]:
         """The problems of a history with these keys and values, whose reader started at `began`."""
-        return [f"the history lacks the write of {write.value} to {key}"
-                for key, writes in list(self.writes.items()) for write in writes
-                if write.acknowledged < began and write.value is not None and (key, write.value) not in puts]
+        return [f"the history lacks the write of {value} to {key}"
+                for key, value in sorted(self.acknowledged_puts(began) - puts)]
 
 
 class Counters(Ledger):

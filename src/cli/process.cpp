@@ -110,6 +110,12 @@ bool kill_now(Pid pid) { return pid > 0 && ::kill(pid, SIGKILL) == 0; }
 bool set_frozen(Pid pid, bool frozen) {
   return pid > 0 && ::kill(pid, frozen ? SIGSTOP : SIGCONT) == 0;
 }
+bool is_frozen(Pid pid) {
+  std::ifstream file("/proc/" + std::to_string(pid) + "/status");
+  for (std::string line; std::getline(file, line);)
+    if (line.starts_with("State:\tT")) return true;
+  return false;
+}
 bool notify(Pid pid) { return pid > 0 && ::kill(pid, SIGUSR1) == 0; }
 
 std::vector<std::string> arguments_of(Pid pid) {

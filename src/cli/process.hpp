@@ -46,6 +46,7 @@ bool ask_to_end(Pid pid);
 bool kill_now(Pid pid);
 /// Sends SIGSTOP or SIGCONT.
 bool set_frozen(Pid pid, bool frozen);
+bool is_frozen(Pid pid);
 bool notify(Pid pid);  ///< SIGUSR1
 
 /// The arguments a running process was started with, program name first; empty if there is none.

@@ -226,6 +226,13 @@ class Words(ClusterTest):
         self.assertIn(b"no node n9", run_ouro("demo", "kill", "n9", "--dir", directory).stderr)
         self.assertIn(b"ready", run_ouro("demo", "status", "--dir", directory).stdout)
 
+    def test_the_status_shows_a_frozen_node_until_it_is_thawed(self):
+        for word, state in (("freeze", "frozen"), ("thaw", "ready")):
+            done = run_ouro("demo", word, "n2", "--dir", self.cluster.directory)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            status = run_ouro("demo", "status", "--dir", self.cluster.directory)
+            self.assertRegex(status.stdout.decode(), rf"n2 +\d+ +{state}")
+
     def test_a_second_demo_in_the_same_directory_is_refused(self):
         second = run_ouro("demo", "--dir", self.cluster.directory)
         self.assertEqual(second.returncode, FAILED)

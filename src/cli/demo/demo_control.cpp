@@ -228,6 +228,7 @@ void show_status(const DemoState& state, bool json) {
   for (const DemoState::Member& member : state.members) {
     if (json) print_text(member_json(member));
     const char* const word = member.pid == 0           ? "ended"
+                             : is_frozen(member.pid)   ? "frozen"
                              : is_ready(state, member) ? "ready"
                                                        : "starts";
     rows.push_back({member.name, member.pid == 0 ? "-" : std::to_string(member.pid), word,

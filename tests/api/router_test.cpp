@@ -106,6 +106,7 @@ TEST_CASE("a wrong method is told which there are") {
   const Problem kv = must_refuse(HttpMethod::post, "/v1/kv/b/k");
   CHECK(kv.status == 405);
   CHECK(kv.allow == "GET, HEAD, PUT, DELETE, PATCH");
+  CHECK(kv.detail.ends_with("POST with ?add=N"));
   CHECK(must_refuse(HttpMethod::put, "/v1/ring").allow == "GET, HEAD");
 }
 

@@ -109,6 +109,8 @@ Problem method_not_allowed(HttpMethod method, std::string_view target) {
                   shown(path) + " supports the methods " + methods + " only");
   if (path.starts_with("/v1/kv/") && (method == HttpMethod::put || method == HttpMethod::post))
     problem.detail += "; to store a value: curl -X PUT HOST/v1/kv/BUCKET/KEY -d VALUE";
+  if (path.starts_with("/v1/kv/") && method == HttpMethod::post)
+    problem.detail += "; to add to a counter, POST with ?add=N";
   problem.allow = std::move(methods);
   return problem;
 }

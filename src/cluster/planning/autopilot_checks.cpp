@@ -129,13 +129,12 @@ Objection claim_objection(const State& state, const AutopilotFacts& facts, const
   std::size_t number = state.members.size() + state.removed.size() + 1;
   const auto numbered = [&number] { return std::string("n").append(std::to_string(number)); };
   while (is_taken(numbered())) ++number;
-  return {RefusalReason::name_in_use,
-          "an empty node at " +
-              address_text(claim.registration.host, claim.registration.peer_port) +
-              " wants the name of this running member, which keeps " +
-              arc_list_text(state, {holder}) +
-              ": stop the member to have it replaced, or start the empty node under another name",
-          join_command(state, facts, holder) + " --name " + numbered()};
+  return {
+      RefusalReason::name_in_use,
+      "an empty node at " + address_text(claim.registration.host, claim.registration.peer_port) +
+          " wants the name of this running member, which keeps " + arc_list_text(state, {holder}) +
+          ": stop the member to have it replaced, or start the empty node under another name",
+      join_command(state, facts, holder) + " --name " + numbered()};
 }
 
 Objection return_objection(const State& state, NodeId node, NodeId successor) {

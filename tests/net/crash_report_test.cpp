@@ -12,6 +12,9 @@
 #include <cstdint>
 #include <string>
 
+// The thread sanitizer delivers signals itself. It ignores SA_NODEFER, and delays what is raised.
+#ifndef __SANITIZE_THREAD__
+
 namespace ouro::net::crash_report_test {
 namespace {
 
@@ -69,3 +72,5 @@ TEST_CASE("a crash is reported although its stack is corrupt") {
 
 }  // namespace
 }  // namespace ouro::net::crash_report_test
+
+#endif

@@ -118,9 +118,12 @@ describe('the dashboard', () => {
       });
       // Panels that load later add tab stops.
       const stops = () => page.locator('a, button, select, textarea, input, [tabindex="0"]').count();
-      for (let i = 0; i < count + 12 || i < (await stops()) + 2; ++i) await page.keyboard.press('Tab');
-      const missed = await page.evaluate(() => globalThis.wanted.filter((one) => one.isConnected && !one.disabled && !globalThis.visited.has(one)).map((one) => one.outerHTML));
-      assert.deepEqual(missed, [], view);
+      const missed = () => page.evaluate(() => globalThis.wanted.filter((one) => one.isConnected && !one.disabled && !globalThis.visited.has(one)).map((one) => one.outerHTML));
+      // A table that is sorted by a live figure can move a row above the focus; the next pass reaches it.
+      for (let pass = 0; pass < 3 && (await missed()).length; ++pass) {
+        for (let i = 0; i < count + 12 || i < (await stops()) + 2; ++i) await page.keyboard.press('Tab');
+      }
+      assert.deepEqual(await missed(), [], view);
       await page.close();
     }
   });

@@ -229,8 +229,15 @@ std::vector<EncryptionFinding> encryption_findings(const Json& document, bool pl
   std::set<std::string> active_keys;
   std::uint64_t outdated_bytes = 0;
   for (const Json& node : nodes) {
-    if (node.value("stale", false)) continue;
     const std::string name = node.value("node", "");
+    if (node.value("stale", false)) {
+      // A node with a busy disk responds with the state of its keys, but not of its files.
+      if (!node.contains("enabled")) continue;
+      if (node.value("enabled", false))
+        findings.push_back({fmt::format("could not check the encryption of {}'s files: {}", name,
+                                        node.value("error", "")),
+                            "ouro encryption status"});
+    }
     const std::string key_error = node.value("key_error", "");
     if (!key_error.empty())
       findings.push_back({fmt::format("{} cannot reload its master keys, and may not restart: {}",

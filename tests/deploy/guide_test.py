@@ -155,6 +155,9 @@ class Guide(MachineTest):
         for number, machine in enumerate(self.machines, 1):
             running = machine.show("ouro", "MainPID")
             machine.shell("apt-get install -y ./ouro_*.deb")
+            machine.shell("echo 'no_such_setting = 1' >> /etc/ouro/ouro.toml")
+            self.assertNotEqual(machine.shell("systemctl reload ouro", check=False).returncode, 0)
+            machine.shell("sed -i /no_such_setting/d /etc/ouro/ouro.toml; systemctl reload ouro")
             self.assertEqual(machine.show("ouro", "MainPID"), running)
             machine.shell("systemctl restart ouro")
             self.wait_until_ready(machine.address)

@@ -251,6 +251,9 @@ class Secrets(DoctorTest):
         self.assertEqual(self.ouro("config", "reload", *self.flags(first)).count("no changes"), 2)
         command.write_text("#!/bin/sh\nexit 1\n")
         self.assertEqual(run_ouro("config", "reload", *self.flags(first)).returncode, 1)
+        done = run_ouro("config", "reload", "--json", *self.flags(first))
+        rejected = sorted(node["node"] for node in json.loads(done.stdout)["nodes"] if "error" in node)
+        self.assertEqual((done.returncode, rejected), (1, ["n1", "n2"]))
         self.await_only(first, "each of n1 and n2 cannot reload its master keys")
 
 
@@ -329,8 +332,11 @@ class FailingRoutes(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         status = {"/v1/indexes": 500, "/v1/auth/status": 403, "/v1/encryption": 404}.get(self.path, 200)
-        body = json.dumps({"code": "mock", "detail": "from the mock", "status": status,
-                           "retryable": False, "indeterminate": False}).encode()
+        self.respond(status, {"code": "mock", "detail": "from the mock", "status": status,
+                              "retryable": False, "indeterminate": False})
+
+    def respond(self, status, document):
+        body = json.dumps(document).encode()
         self.send_response(status)
         self.send_header("Content-Type", "application/json" if status == 200 else "application/problem+json")
         self.send_header("Content-Length", str(len(body)))
@@ -338,12 +344,32 @@ class FailingRoutes(http.server.BaseHTTPRequestHandler):
         self.wfile.write(body)
 
 
+class BusyDisk(FailingRoutes):
+    def do_GET(self):
+        if self.path != "/v1/encryption":
+            return super().do_GET()
+        keys = {"enabled": True, "active_key": "k1"}
+        self.respond(200, {"nodes": [{"node": "n1", "stale": False, "outdated_files": 0, **keys},
+                                     {"node": "n2", "stale": True, "error": "busy", "key_error": "no file", **keys},
+                                     {"node": "n3", "stale": True, "error": "no response"}]})
+
+
 class SkippedChecks(unittest.TestCase):
-    def test_a_failed_check_is_named_unless_its_route_is_unknown_or_forbidden(self) -> None:
-        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), FailingRoutes) as server:
+    def doctor(self, handler):
+        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
             threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
             done = run_ouro("doctor", "--json", "--node", f"127.0.0.1:{server.server_port}")
             server.shutdown()
+        return done
+
+    def test_a_node_that_cannot_list_its_files_does_not_pass_as_encrypted(self):
+        findings = [each["what"] for each in json.loads(self.doctor(BusyDisk).stdout)]
+        self.assertEqual([each for each in findings if "encrypt" in each or "master key" in each],
+                         ["could not check the encryption of n2's files: busy",
+                          "n2 cannot reload its master keys, and may not restart: no file"])
+
+    def test_a_failed_check_is_named_unless_its_route_is_unknown_or_forbidden(self) -> None:
+        done = self.doctor(FailingRoutes)
         skipped = [each["what"] for each in json.loads(done.stdout) if "could not check" in each["what"]]
         self.assertEqual((done.returncode, skipped), (0, ["could not check indexes: 500 from the mock"]))
 

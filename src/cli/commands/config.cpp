@@ -77,13 +77,30 @@ std::string reload_table(const Json& document) {
   });
 }
 
-int reload_by_signal(int pid, std::chrono::milliseconds timeout) {
+int reload_by_request(const Reach& reach, const std::string& name) {
+  std::string target = "/v1/config/reload";
+  if (!name.empty()) target += "?node=" + percent_encode(name, false);
+  Reach rendered = reach;
+  rendered.json = false;  // the exit code needs each node's outcome
+  bool refused = false;
+  const int code = ask_and_print(rendered, {"POST", target}, [&](const Json& document) {
+    for (const Json& node : document.at("nodes"))
+      if (node.contains("error")) {
+        refused = true;
+        say_error(node.value("node", "") + ": " + node.value("error", ""), "");
+      }
+    return reach.json ? document.dump() + "\n" : reload_table(document);
+  });
+  return refused ? failed : code;
+}
+
+int reload_by_signal(int pid, std::chrono::milliseconds timeout, const ConfigArguments& fallback) {
   const Status reloaded = server::reload_process(pid, timeout);
   if (reloaded) return done;
   // After a package upgrade, the node runs the earlier release until it is restarted.
   if (reloaded.error().code == ErrorCode::unsupported) {
     say_warning(reloaded.error().message + "; check its log");
-    return done;
+    return fallback.file.empty() ? done : check_file(fallback);
   }
   say_error(reloaded.error().message, "");
   return failed;
@@ -94,6 +111,7 @@ void add_reload(CLI::App& group, Chosen& chosen) {
     Reach reach;
     std::string name;
     int pid = 0;
+    ConfigArguments fallback;
   };
   const auto arguments = std::make_shared<Arguments>();
   CLI::App& reload = add_command(
@@ -102,31 +120,26 @@ void add_reload(CLI::App& group, Chosen& chosen) {
       "  ouro config reload n2");
   CLI::Option* const named =
       reload.add_option("NODE", arguments->name, "Node to reload; all nodes by default");
+  CLI::Option* const pid =
+      reload
+          .add_option("--pid", arguments->pid,
+                      "Send SIGHUP to this node on this machine and wait for the outcome, as the "
+                      "systemd unit does")
+          ->check(CLI::Range(1, std::numeric_limits<int>::max()))
+          ->excludes(named);
   reload
-      .add_option("--pid", arguments->pid,
-                  "Send SIGHUP to this node on this machine and wait for the outcome, as the "
-                  "systemd unit does")
-      ->check(CLI::Range(1, std::numeric_limits<int>::max()))
-      ->excludes(named);
+      .add_option("--fallback-config", arguments->fallback.file,
+                  "Validate this file if the process does not report the outcome")
+      ->type_name("FILE")
+      ->needs(pid);
   arguments->reach.timeout_ms = 30'000;  // nodes wait for each other's key commands
   add_reach(reload, arguments->reach);
   on_chosen(reload, chosen, [arguments] {
     if (arguments->pid != 0)
       return reload_by_signal(arguments->pid,
-                              std::chrono::milliseconds(arguments->reach.timeout_ms));
-    std::string target = "/v1/config/reload";
-    if (!arguments->name.empty()) target += "?node=" + percent_encode(arguments->name, false);
-    bool refused = false;
-    const int code =
-        ask_and_print(arguments->reach, {"POST", target}, [&refused](const Json& document) {
-          for (const Json& node : document.at("nodes"))
-            if (node.contains("error")) {
-              refused = true;
-              say_error(node.value("node", "") + ": " + node.value("error", ""), "");
-            }
-          return reload_table(document);
-        });
-    return refused ? failed : code;
+                              std::chrono::milliseconds(arguments->reach.timeout_ms),
+                              arguments->fallback);
+    return reload_by_request(arguments->reach, arguments->name);
   });
 }
 

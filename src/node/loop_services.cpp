@@ -216,14 +216,7 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
   build_background(with);
   const auto signs = [this, &observatory] { return health_signs(observatory); };
   const auto unready = [this] {
-    std::vector<std::string> problems = parts_.readiness.problems(loop.clock().now());
-    const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-    if ((view->leaves(parts_.self.node) && !view->parts().out.contains(parts_.self.node)) ||
-        view->node(parts_.self.node) == nullptr)
-      problems.emplace_back("the node is leaving the cluster");
-    if (std::string problem = gate->readiness_problem(); !problem.empty())
-      problems.push_back(std::move(problem));
-    return problems;
+    return with_service_problems(parts_.readiness.problems(loop.clock().now()));
   };
   const auto trouble = [this](const kv::SlowRequest& what) {
     request_log.note(what, loop.clock().now());
@@ -273,7 +266,7 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
   http->set_slow(parts_.slow_request);
   http->set_query_plus(parts_.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
   guard = std::make_unique<api::Guard>(*http, door, loop.clock(), &http->unsent(), &meter);
-  guard->close_failures_while([this] { return !has_quorum(); });
+  guard->close_failures_while([this, &observatory] { return !is_routable(observatory); });
 }
 
 api::HealthSigns LoopServices::health_signs(const api::Observatory& observatory) const {
@@ -284,6 +277,22 @@ api::HealthSigns LoopServices::health_signs(const api::Observatory& observatory)
       cluster::stays_ready_when_full(*parts_.metadata.view(), *parts_.administration.liveness(),
                                      parts_.self.node);
   return signs;
+}
+
+std::vector<std::string> LoopServices::with_service_problems(
+    std::vector<std::string> problems) const {
+  const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
+  if ((view->leaves(parts_.self.node) && !view->parts().out.contains(parts_.self.node)) ||
+      view->node(parts_.self.node) == nullptr)
+    problems.emplace_back("the node is leaving the cluster");
+  if (std::string problem = gate->readiness_problem(); !problem.empty())
+    problems.push_back(std::move(problem));
+  return problems;
+}
+
+bool LoopServices::is_routable(const api::Observatory& observatory) const {
+  return has_quorum() && with_service_problems(parts_.readiness.blocking_faults()).empty() &&
+         api::is_well(api::readiness_checks(health_signs(observatory)));
 }
 
 bool LoopServices::has_quorum() const {

@@ -198,6 +198,10 @@ class LoopServices {
   void list_workers();
   api::HealthSigns health_signs(const api::Observatory& observatory) const;
   bool has_quorum() const;
+  /// Adds the problems of the node's membership and access control that fail /readyz.
+  std::vector<std::string> with_service_problems(std::vector<std::string> problems) const;
+  /// Whether /readyz?quorum passes, apart from a shutdown, which closes connections itself.
+  bool is_routable(const api::Observatory& observatory) const;
   Task<WorkerStep> beat();
   Task<WorkerStep> keep_arcs();
   void configure_queue(kv::BackgroundPriority priority);

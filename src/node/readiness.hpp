@@ -38,6 +38,14 @@ class Readiness {
     return faults ? *faults : std::vector<api::NodeFault>();
   }
 
+  /// The faults among problems(). A call does not count as a probe.
+  std::vector<std::string> blocking_faults() const {
+    std::vector<std::string> texts;
+    for (const api::NodeFault& fault : faults())
+      if (fault.blocks_serving) texts.push_back("the node " + fault.text);
+    return texts;
+  }
+
   void retire() { retired_.store(true); }
   bool retires() const { return retired_.load(std::memory_order_relaxed); }
 
@@ -60,13 +68,6 @@ class Readiness {
   /// A prober with a short interval can miss several on a busy machine.
   static constexpr Duration lateness_min = std::chrono::seconds(1);
   static constexpr Duration patience = std::chrono::seconds(3);
-
-  std::vector<std::string> blocking_faults() const {
-    std::vector<std::string> texts;
-    for (const api::NodeFault& fault : faults())
-      if (fault.blocks_serving) texts.push_back("the node " + fault.text);
-    return texts;
-  }
 
   Published<std::vector<api::NodeFault>> faults_;
   std::atomic<bool> retired_ = false;

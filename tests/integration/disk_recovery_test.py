@@ -94,8 +94,24 @@ class FailedDiskTest(ThreeNodes):
         self.assertIn('ouro_node_fault{code="storage_failed"} 1', probe(first, "/metrics")[1])
         wait_until(lambda: b"the disk hangs" in run_ouro("doctor", "--node", f"127.0.0.1:{second.node.port}").stdout,
                    60, "doctor reports the disk")
+        self.check_failures_close_connections(first, second)
         (self.root / "hanging").unlink()
         wait_until(first.is_ready, 60, "the node is ready again")
+
+    def check_failures_close_connections(self, unready, ready):
+        """Otherwise a client behind a load balancer would keep retrying on the unready node."""
+        for server, connection in ((unready, "close"), (ready, "keep-alive")):
+            failure = server.node.ask("PUT", "/v1/kv/test/k?w=3&pw=3&timeout=500", "v")
+            self.assertTrue(failure.json()["retryable"], failure)
+            self.assertEqual(failure.headers["connection"], connection)
+        self.assertEqual(unready.node.ask("GET", "/livez").headers["connection"], "keep-alive")
+        # The unready node cannot store a new epoch, so the others reject what it coordinates.
+        wait_until(lambda: ready.node.ask("PUT", "/v1/buckets/new", '{"conflict":"lww"}').status < 300, 60, "an epoch")
+
+        def stale_response():
+            response = unready.node.put(os.urandom(4).hex(), "v")
+            return response if response.status == 409 else None
+        self.assertEqual(wait_until(stale_response, 60, "a write meets the new epoch").headers["connection"], "close")
 
     def test_a_node_exits_once_and_then_stays_up_and_reports_the_error(self):
         first, second, _ = self.servers

@@ -41,7 +41,7 @@ HttpHandler::Admission Guard::admit(const HttpHead& head) {
   if (admission.refusal.status == 0 && large && is_for_data(head) &&
       !door_.open_to(tenant_of(head)))
     admission.refusal = turn_away(head);
-  close_if_cut_off(admission.refusal);
+  close_if_unready(admission.refusal);
   return admission;
 }
 
@@ -61,7 +61,7 @@ Continuation Guard::start(HttpRequest& request, HttpResponse& response) {
   }
   Continuation rest = behind_.start(request, response);
   if (rest.valid()) return unguarded(std::move(rest), response);
-  close_if_cut_off(response);
+  close_if_unready(response);
   return {};
 }
 
@@ -78,12 +78,13 @@ Continuation Guard::wait_for_turn(HttpRequest& request, HttpResponse& response) 
 
 Continuation Guard::unguarded(Continuation rest, HttpResponse& response) {
   co_await std::move(rest);
-  close_if_cut_off(response);
+  close_if_unready(response);
 }
 
-void Guard::close_if_cut_off(HttpResponse& response) const {
-  const bool unavailable = response.status == 503 || response.status == 504;
-  if (unavailable && cut_off_ && cut_off_()) response.close = true;
+void Guard::close_if_unready(HttpResponse& response) const {
+  // A node whose metadata is behind fails requests with 409 stale_epoch.
+  const bool failed = response.status == 409 || response.status >= 500;
+  if (failed && unready_ && unready_()) response.close = true;
 }
 
 Continuation Guard::wait_outside(HttpRequest& request, HttpResponse& response) {
@@ -120,7 +121,7 @@ Continuation Guard::inside(HttpRequest& request, HttpResponse& response) {
   if (rest.valid() || lacks_memory(request, response))
     return stay_inside(std::move(rest), request, response);
   const kv::Door::Visit counted(door_);
-  close_if_cut_off(response);
+  close_if_unready(response);
   return {};
 }
 
@@ -130,7 +131,7 @@ Continuation Guard::stay_inside(Continuation rest, HttpRequest& request, HttpRes
   if (account) current_work_class = account->work_class;
   const kv::Door::Visit visit(door_, account ? &account->tenant : nullptr);
   if (rest.valid()) co_await std::move(rest);
-  close_if_cut_off(response);
+  close_if_unready(response);
   if (lacks_memory(request, response))
     response = co_await repeat_read(request, std::move(response));
 }

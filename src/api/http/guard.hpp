@@ -38,9 +38,9 @@ class Guard final : public HttpHandler {
         Meter* meter = nullptr)
       : behind_(behind), door_(door), clock_(clock), unsent_(unsent), meter_(meter) {}
 
-  /// While `cut_off` is true, a 503 or 504 closes its connection, so that a client behind a load
-  /// balancer retries on another node. `cut_off` must not wait.
-  void close_failures_while(std::function<bool()> cut_off) { cut_off_ = std::move(cut_off); }
+  /// While `unready` is true, a 409 or 5xx closes its connection, so that a client behind a load
+  /// balancer retries on another node. `unready` must not wait.
+  void close_failures_while(std::function<bool()> unready) { unready_ = std::move(unready); }
 
   Admission admit(const HttpHead& head) override;
   Task<HttpResponse> answer(HttpRequest& request) override;
@@ -54,7 +54,7 @@ class Guard final : public HttpHandler {
   Continuation stay_inside(Continuation rest, HttpRequest& request, HttpResponse& response);
   Continuation wait_outside(HttpRequest& request, HttpResponse& response);
   Continuation unguarded(Continuation rest, HttpResponse& response);
-  void close_if_cut_off(HttpResponse& response) const;
+  void close_if_unready(HttpResponse& response) const;
   Continuation wait_for_turn(HttpRequest& request, HttpResponse& response);
   HttpResponse turn_away(const HttpHead& head);
   bool lacks_memory(const HttpRequest& request, const HttpResponse& response) const;
@@ -65,7 +65,7 @@ class Guard final : public HttpHandler {
   Clock& clock_;
   const Unsent* unsent_;
   Meter* meter_;
-  std::function<bool()> cut_off_;
+  std::function<bool()> unready_;
   LoopSemaphore repeats_{2, 4096};  // two at a time, because each loads a large value
 };
 

@@ -98,6 +98,13 @@ TEST_CASE("what was refused is counted by its status") {
   CHECK(result->refusals == std::map<unsigned, std::uint64_t>{{503, 10}});
 }
 
+TEST_CASE("the load continues after responses that close their connections") {
+  const TinyServer server(4, 1, "507 Insufficient Storage\r\nConnection: close");
+  const auto result = run_load(options_for(server, 1), make_session, reads(3));
+  REQUIRE(result.has_value());
+  CHECK(result->refusals == std::map<unsigned, std::uint64_t>{{507, 3}});
+}
+
 TEST_CASE("an open loop asks no faster than it was told") {
   const TinyServer server(2, -1);
   LoadOptions options = options_for(server, 2);

@@ -109,7 +109,7 @@ class FailedDiskTest(ThreeNodes):
         wait_until(lambda: ready.node.ask("PUT", "/v1/buckets/new", '{"conflict":"lww"}').status < 300, 60, "an epoch")
 
         def stale_response():
-            response = unready.node.put(os.urandom(4).hex(), "v")
+            response = unready.node.ask("PUT", f"/v1/kv/test/{os.urandom(4).hex()}?timeout=3000", "v")
             return response if response.status == 409 else None
         self.assertEqual(wait_until(stale_response, 60, "a write meets the new epoch").headers["connection"], "close")
 

@@ -236,7 +236,7 @@ TEST_CASE("the quorum probe passes with half of the members, and ignores staged 
   CHECK(linked.get(n1, "/readyz?quorum").status == 200);
 }
 
-TEST_CASE("only a node that is cut off closes the connection of a failed request", "[links]") {
+TEST_CASE("a failure closes the connection on a cut-off node, not on a ready one", "[links]") {
   Linked linked;
   linked.cluster.network().isolate(n1);
   linked.pass(3s);

@@ -302,7 +302,8 @@ class Load {
     if (!taken) return;
     now_ = SteadyClock::now();
     if (taken->answered) count(connection, *taken);
-    if (taken->broken) return lose(connection);
+    // A server that ends the connection with its response, as an unready node does, still runs.
+    if (taken->broken && !(taken->answered && connection.open(poll_))) return lose(connection);
     ask(connection);
   }
 

@@ -230,6 +230,14 @@ enum class Feature : std::uint16_t {
   backup_continuity,
   /// A holder keeps one hint for each target and key.
   merged_hints,
+  /// A page of a scan carries the survey of hints, and outlines only its large values.
+  single_round_pages,
+  /// A document without conflicts is stored and sent as its JSON text.
+  document_text,
+  /// The keys of a table's global index can have several attributes.
+  composite_index_keys,
+  /// The report of a trigger counts its stored dead letters.
+  dead_letter_reports,
 };
 
 /// The lowest level at which `feature` may be used.

@@ -8,6 +8,7 @@
 #include "runtime/task.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <stop_token>
 #include <string>
@@ -64,6 +65,9 @@ struct HttpRequest {
   Instant received;  ///< When the last byte of the head was read.
   /// Only for requests that wait for events: signaled when the client has closed its connection.
   std::stop_token client_gone{};
+  /// Whether the client has closed its side of the connection. It may still read, as netcat does.
+  /// Each call is a system call. Empty if the request did not come through a socket.
+  std::function<bool()> has_hung_up{};
 };
 
 /// Why a body that is still being made is not wanted any more.

@@ -46,6 +46,7 @@ HttpConnection::HttpConnection(std::shared_ptr<HttpConnections> shared, Stream s
       linger_left_(linger_bytes_max) {
   index_ = shared_->open.size();
   shared_->open.push_back(this);
+  request_.has_hung_up = [this] { return has_hung_up(); };
   if (peer_.tls && stream_.tls()->identity()) {
     const TlsIdentity& client = *stream_.tls()->identity();
     peer_ = {std::move(peer_.address), true, client.user, client.sans, client.key};

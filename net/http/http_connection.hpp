@@ -124,6 +124,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   void end_waiting();
   bool refuse_waiting();
   void check_hangup();
+  bool has_hung_up();
   void start_answer();
   bool step_answer();
   bool step_stream();

@@ -93,6 +93,12 @@ void HttpConnection::check_hangup() {
   if (ready > 0 && socket.revents != POLLIN) hangup_.request_stop();
 }
 
+bool HttpConnection::has_hung_up() {
+  if (phase_ == Phase::closed) return true;
+  pollfd socket{stream_.socket().native_handle(), POLLRDHUP, 0};
+  return ::poll(&socket, 1, 0) > 0;
+}
+
 bool HttpConnection::refuse_waiting() {
   return refuse(
       {.status = 503,

@@ -3,7 +3,7 @@
 
 #include "api/usage/request_profile.hpp"
 #include "base/work_class.hpp"
-#include "kv/flow/door.hpp"
+#include "kv/flow/tenant.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/http.hpp"
 #include "security/rate_limiter.hpp"

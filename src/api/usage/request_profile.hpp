@@ -33,6 +33,7 @@ struct RequestProfile {
   kv::Operation operation = kv::Operation::get;  ///< its kind,
   kv::Ended ended = kv::Ended::ok;               ///< and its outcome.
   std::optional<Subject> named{};
+  bool mostly_failed = false;  ///< Set for a batch, whose status does not show that.
 
   Subject& subject() { return named ? *named : named.emplace(); }
   /// From the arrival to the end of the last operation.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/counters.hpp"
+#include "kv/flow/tenant.hpp"
 #include "runtime/clock.hpp"
 
 #include <algorithm>
@@ -9,11 +10,6 @@
 #include <cstddef>
 
 namespace ouro::kv {
-
-/// A user, or a bucket for requests without one, on one event loop.
-struct Tenant {
-  std::size_t inside = 0;  ///< Requests in progress.
-};
 
 /// Counts the requests inside and learns how many there may be. Pure; for one event loop. (Their
 /// bodies' memory is bounded where they are read, in net/.)

@@ -30,15 +30,15 @@ std::optional<NodeList> DigestLookup::peers_to_ask(const PendingWrite& write) co
   if (write.lookup == Lookup::all || lists.size() > 1 || lists.front().spans_regions)
     return std::nullopt;
   const std::span<const NodeId> replicas = lists.front().replicas;
-  const auto responds = [this](NodeId node) {
-    return node == with_.self || (with_.loop.peers().reachable(node) && !with_.watch.mute(node));
-  };
-  if (std::ranges::count(replicas, with_.self) == 0 || !std::ranges::all_of(replicas, responds))
+  const cluster::View& view = *write.placed.view;
+  const ReplicaSelector selector(with_.self, ReadDemand::lookup, [this, &view](NodeId node) {
+    PeerStatus status = peer_status(with_, view, ReadDemand::lookup, node);
+    status.behind = with_.hints.reader().keeps_for(node);
+    return status;
+  });
+  const NodeList nodes = selector.order(replicas);
+  if (std::ranges::count(replicas, with_.self) == 0 || !selector.is_available(nodes.back()))
     return std::nullopt;
-  NodeList nodes = order_for_read(
-      replicas, with_.self, [](NodeId) { return true; },
-      [this](NodeId node) { return node == with_.self ? Duration() : with_.watch.expected(node); },
-      [this](NodeId node) { return with_.hints.reader().keeps_for(node); });
   NodeList peers;
   for (const NodeId node : nodes)
     if (node != with_.self && peers.size() + 1 < cluster::majority_of(replicas.size()))

@@ -3,9 +3,7 @@
 #include "base/check.hpp"
 #include "kv/archive/archive_lookup.hpp"
 #include "kv/coordinator/partial_read.hpp"
-#include "kv/coordinator/read_order.hpp"
 #include "kv/coordinator/replica_fetcher.hpp"
-#include "kv/hints/fallback_choice.hpp"
 #include "kv/hints/fallback_read.hpp"
 #include "kv/hints/hint_service.hpp"
 #include "kv/model/context.hpp"
@@ -13,8 +11,8 @@
 #include "kv/model/placed.hpp"
 #include "kv/model/read_quorum.hpp"
 #include "kv/model/read_scope.hpp"
+#include "kv/model/replica_selector.hpp"
 #include "kv/model/shown.hpp"
-#include "kv/model/targets.hpp"
 #include "kv/model/types/rendered.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "kv/wire/call.hpp"
@@ -137,6 +135,19 @@ FetchOrder fetch_order(const ReadQuestion& question, bool digest_only, bool kept
   return order;
 }
 
+std::vector<ReadReplica> whom_to_ask(const HintCollaborators& with, const ReadQuestion& question,
+                                     const std::set<NodeId>& avoided = {}) {
+  const ReplicaSelector selector(with.self, ReadDemand::key, [&with, &question](NodeId node) {
+    PeerStatus status = peer_status(with, *question.placed.view, ReadDemand::key, node);
+    if (node != with.self)
+      status.behind = with.hints.reader().keeps_for(node);
+    else if (!question.at_hand)
+      status.latency = with.watch.expected(PeerWatch::own_disk);
+    return status;
+  });
+  return selector.order_for_key(question.placed, question.quorums, avoided);
+}
+
 /// The usual read: this node's copy is in memory, and one other primary only has to agree.
 bool is_comparison(const ReadQuestion& question, const std::vector<ReadReplica>& order) {
   const auto& lists = question.quorums.lists;
@@ -252,11 +263,10 @@ class Reading {
   // A replica that has just started counts once the primaries that can be reached have answered.
   ReadState look() {
     const std::vector<NodeId> witnesses = quorum_.witnesses();
-    const auto gone = [this](NodeId node) {
-      return node != with_.self && (!with_.loop.peers().reachable(node) || with_.watch.mute(node));
-    };
-    if (!witnesses.empty() &&
-        (with_.loop.clock().now() >= witnesses_until_ || std::ranges::all_of(witnesses, gone)))
+    if (!witnesses.empty() && (with_.loop.clock().now() >= witnesses_until_ ||
+                               selector_for(with_, *question_.placed.view, ReadDemand::lookup)
+                                   .available(witnesses)
+                                   .empty()))
       quorum_.skip_witnesses();
     return quorum_.state();
   }

@@ -18,6 +18,7 @@ constexpr Duration first_guess = 10ms;
 constexpr Duration between_looks = 250ms;
 constexpr Duration degraded_time = 100ms;
 constexpr Duration slow_least = 20ms;
+constexpr Duration slow_page_least = 100ms;
 constexpr Duration applying_half_life = 300ms;
 
 /// What is left of 1 after `time`.
@@ -39,7 +40,7 @@ void PeerRecord::begun(Instant now) {
 void PeerRecord::ended(Instant begun, Instant now, bool answered, CallKind kind) {
   --under_way_;
   if (answered) waiting_since_ = now;
-  if (answered && kind == CallKind::apply) {
+  if (answered && (kind == CallKind::apply || kind == CallKind::page)) {
     const double past = applied_ == Instant() ? 0 : left_after(now - applied_, applying_half_life);
     applying_ = share_of(applying_, past) + share_of(now - begun, 1 - past);
     applied_ = now;
@@ -113,13 +114,28 @@ bool PeerWatch::slow(NodeId peer) {
   });
 }
 
-PeerWatch::Call::Call(PeerWatch& watch, NodeId peer, Kind kind)
-    : watch_(watch), peer_(peer), kind_(kind), begun_(watch.clock_.now()) {
-  watch_.records_[peer_].begun(begun_);
+// A cold page is slow on every replica. Only measured nodes are compared, by times that do not
+// decay, so that a scan does not leave a warm cache for a node that merely has not been asked.
+bool PeerWatch::slow_for_pages(NodeId peer) {
+  if (slow(peer)) return true;
+  const auto own = pages_.find(peer);
+  if (own == pages_.end()) return false;
+  const Duration time = own->second.expected(clock_.now()) - 2 * distance(peer);
+  const auto is_much_quicker = [&](const auto& other) {
+    return other.first != peer && other.second.recent_work().value_or(time) < time / much;
+  };
+  return time >= slow_page_least &&
+         (pages_.size() == 1 || std::ranges::any_of(pages_, is_much_quicker));
 }
 
-PeerWatch::Call::~Call() {
-  watch_.records_[peer_].ended(begun_, watch_.clock_.now(), answered_, kind_);
+PeerWatch::Call::Call(PeerWatch& watch, NodeId peer, Kind kind)
+    : watch_(watch),
+      record_((kind == Kind::page ? watch.pages_ : watch.records_)[peer]),
+      kind_(kind),
+      begun_(watch.clock_.now()) {
+  record_.begun(begun_);
 }
+
+PeerWatch::Call::~Call() { record_.ended(begun_, watch_.clock_.now(), answered_, kind_); }
 
 }  // namespace ouro::kv

@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 
 namespace ouro::kv {
@@ -18,6 +19,7 @@ namespace ouro::kv {
 enum class CallKind : std::uint8_t {
   read,   ///< Its time tells what the next one will take.
   apply,  ///< To take a write. All replicas are asked for that, the slow ones too.
+  page,   ///< A page of a scan. Its time depends on the page, so it is recorded apart.
   other,
 };
 
@@ -35,6 +37,10 @@ class PeerRecord {
   Duration patience(Duration distance = {}) const;
   /// For how long it has been asked without a sign of life.
   Duration silent(Instant now) const;
+  /// What its last writes or pages took, however long ago that was.
+  std::optional<Duration> recent_work() const {
+    return applied_ == Instant() ? std::nullopt : std::optional(applying_);
+  }
 
  private:
   std::size_t under_way_ = 0;
@@ -71,7 +77,7 @@ class PeerWatch {
 
    private:
     PeerWatch& watch_;
-    NodeId peer_;
+    PeerRecord& record_;
     Kind kind_;
     Instant begun_;
     bool answered_ = false;
@@ -85,6 +91,9 @@ class PeerWatch {
   bool mute(NodeId peer) { return is_silent_for(peer, muteness_max); }
   /// It answers much later than the others do, even allowing for the distance to its region.
   bool slow(NodeId peer);
+  /// It is slow(), or its pages take much longer than another node's. Record this node's own pages
+  /// too, under its id.
+  bool slow_for_pages(NodeId peer);
   /// See MemberLiveness::is_stuck_before(). A request of this node's epoch would wait there in
   /// vain.
   bool is_stuck(NodeId peer, const cluster::Metadata& metadata);
@@ -120,6 +129,7 @@ class PeerWatch {
   std::map<NodeId, Duration> distances_;  // the same; only of other regions
   Instant look_again_{};
   std::map<NodeId, PeerRecord> records_;  // one for each member at most
+  std::map<NodeId, PeerRecord> pages_;    // the same, for CallKind::page
 };
 
 /// Second requests for reads whose answer is late (Dean and Barroso 2013): a few for a hundred

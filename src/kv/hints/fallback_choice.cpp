@@ -10,20 +10,6 @@
 #include <utility>
 
 namespace ouro::kv {
-namespace {
-
-// Of more nodes away at once than this the rest has nobody standing in.
-constexpr std::size_t fallbacks_max = 8;
-
-}  // namespace
-
-std::vector<NodeId> fallbacks_of(const cluster::View& view, ArcId arc, cluster::RegionId region) {
-  std::vector<NodeId> nodes = view.fallbacks(arc.arc, arc.n, region);
-  const cluster::Replicas replicas = view.replicas(arc.arc, arc.n);
-  std::erase_if(nodes, [&](NodeId node) { return replicas.contains(node) || !view.stays(node); });
-  nodes.resize(std::min(nodes.size(), fallbacks_max));
-  return nodes;
-}
 
 std::vector<NodeId> holders_of(const cluster::View& view, ArcId arc, cluster::RegionId region) {
   std::vector<NodeId> nodes = fallbacks_of(view, arc, region);

@@ -6,6 +6,7 @@
 #include "kv/hints/hint_reader.hpp"
 #include "kv/hints/hint_service.hpp"
 #include "kv/model/placed.hpp"
+#include "kv/model/replica_selector.hpp"
 #include "kv/model/targets.hpp"
 
 #include <cstddef>
@@ -18,14 +19,9 @@
 
 namespace ouro::kv {
 
-/// The nodes that may stand in for members of a key's lists, best first: the next ones on the ring
-/// walk that are in no list of the key (a copy and a hint on one disk would be one vote). They
-/// stand in for the replicas in `region`, and are all in that region.
-std::vector<NodeId> fallbacks_of(const cluster::View& view, ArcId arc, cluster::RegionId region);
-
-/// The same for a write's hints. While the arc moves, after them those that are in one of its lists
-/// only: in the other a hint of theirs is a vote like any. So a node that dies half way stops no
-/// writes, also where the cluster has no more nodes than the bucket had replicas.
+/// fallbacks_of() for a write's hints. While the arc moves, after them those that are in one of its
+/// lists only: in the other a hint of theirs is a vote like any. So a node that dies half way stops
+/// no writes, also where the cluster has no more nodes than the bucket had replicas.
 std::vector<NodeId> holders_of(const cluster::View& view, ArcId arc, cluster::RegionId region);
 
 /// The nodes of `region` that a scan asks for the hints of one arc: its holders that are no

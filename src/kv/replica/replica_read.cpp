@@ -60,4 +60,26 @@ Task<Result<LocalObject>> read_replica(Collaborators with, ArcId arc, std::strin
   co_return local;
 }
 
+PeerStatus peer_status(const Collaborators& with, const cluster::View& view, ReadDemand demand,
+                       NodeId node) {
+  PeerStatus status;
+  if (node == with.self) return status;
+  status.reachable = with.loop.peers().reachable(node);
+  status.remote = !view.same_region(node, with.self);
+  if (demand == ReadDemand::lookup) status.mute = with.watch.mute(node);
+  if (demand == ReadDemand::range) {
+    status.stuck = with.watch.is_stuck(node, with.metadata);
+    status.slow = with.watch.slow_for_pages(node);
+  } else {
+    status.latency = with.watch.expected(node);
+  }
+  return status;
+}
+
+ReplicaSelector selector_for(const Collaborators& with, const cluster::View& view,
+                             ReadDemand demand) {
+  return {with.self, demand,
+          [&with, &view, demand](NodeId node) { return peer_status(with, view, demand, node); }};
+}
+
 }  // namespace ouro::kv

@@ -1,6 +1,7 @@
 // What does this node's replica tell a reader?
 #pragma once
 
+#include "kv/model/replica_selector.hpp"
 #include "kv/replica/part.hpp"
 #include "kv/storage/local_reader.hpp"
 #include "runtime/clock.hpp"
@@ -27,5 +28,14 @@ Task<Result<LocalObject>> read_replica(Collaborators with, ArcId arc, std::strin
 inline bool is_unconfirmed(const Collaborators& with, ArcId arc, bool global) {
   return with.homes.unconfirmed(arc) || (global && with.homes.unconfirmed_remotely(arc));
 }
+
+/// What this loop knows of `node`, as far as it matters for `demand`. PeerStatus::behind is left to
+/// the caller, and this node's own latency is zero.
+PeerStatus peer_status(const Collaborators& with, const cluster::View& view, ReadDemand demand,
+                       NodeId node);
+
+/// A selector that goes by peer_status(). It borrows `with` and `view`.
+ReplicaSelector selector_for(const Collaborators& with, const cluster::View& view,
+                             ReadDemand demand);
 
 }  // namespace ouro::kv

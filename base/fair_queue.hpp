@@ -44,12 +44,27 @@ class FairQueue {
     ++size_;
   }
 
+  /// The item that pop() would take. The queue must not be empty.
+  const Item& front() const {
+    const Flow& flow = flows_.at(order_.begin()->second);
+    return (flow.fresh.empty() || flow.begun_passes() ? flow.begun : flow.fresh).front();
+  }
+
+  /// Removes an item that is waiting, in linear time.
+  void erase(WorkClass of, WorkStage stage, const Item& item) {
+    Flow& flow = flows_.at(of);
+    std::deque<Item>& items = stage == WorkStage::begun ? flow.begun : flow.fresh;
+    items.erase(std::find(items.begin(), items.end(), item));
+    --size_;
+    if (flow.size() == 0) order_.erase({flow.used, of});
+  }
+
   /// Takes the next item. The queue must not be empty.
   std::pair<WorkClass, Item> pop() {
     const WorkClass of = order_.begin()->second;
     Flow& flow = flows_.at(of);
     virtual_time_ = std::max(virtual_time_, flow.used);
-    const bool passes = !flow.begun.empty() && !flow.fresh.empty() && flow.passes < passes_max;
+    const bool passes = flow.begun_passes();
     flow.passes = passes ? flow.passes + 1 : 0;
     std::deque<Item>& items = passes || flow.fresh.empty() ? flow.begun : flow.fresh;
     std::pair<WorkClass, Item> next(of, std::move(items.front()));
@@ -75,6 +90,7 @@ class FairQueue {
     std::deque<Item> fresh;
 
     std::size_t size() const { return begun.size() + fresh.size(); }
+    bool begun_passes() const { return !begun.empty() && !fresh.empty() && passes < passes_max; }
   };
 
   Flow& flow_of(WorkClass of) {

@@ -9,9 +9,12 @@ namespace ouro {
 
 /// Peer requests carry these numbers.
 enum class WorkClass : std::uint16_t {
-  none = 0,  ///< Never waits on a loop: leases, locks, watches and administration.
+  none = 0,  ///< Never waits on a loop: Raft, probes, leases and locks.
   background = 1,
-  unlabeled = 2,      ///< Large requests of peers that name no class.
+  unlabeled = 2,       ///< Large requests of peers that name no class.
+  administration = 3,  ///< Includes metrics.
+  backups = 4,         ///< The records that backups read and restores write.
+  watches = 5,
   mixed = 15,         ///< Small bundles of several tenants.
   first_tenant = 16,  ///< From here on, hashes of the names of users and buckets.
   last_tenant = 0x7fff,

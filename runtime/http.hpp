@@ -3,6 +3,7 @@
 
 #include "base/result.hpp"
 #include "base/shared_bytes.hpp"
+#include "base/work_class.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/http_fields.hpp"
 #include "runtime/task.hpp"
@@ -34,7 +35,10 @@ struct HttpPeer {
 };
 
 /// What a handler keeps about a connection from one request to the next.
-struct HttpHandlerState {};
+struct HttpHandlerState {
+  /// Of the admitted request. Its body waits for memory in this class.
+  WorkClass work_class = WorkClass::none;
+};
 
 /// A request's line and header fields, all views of the connection's buffer. Valid until the
 /// handler's task has ended.

@@ -23,6 +23,13 @@ constexpr Duration sharing_time = std::chrono::seconds(1);
 constexpr unsigned polls_between_turns = 4;
 constexpr unsigned inline_steps_per_turn = 32;
 
+// A turn lasts as long as the loop was busy outside it. But most of that time may be the replies
+// and commits of the tenants' own steps, and making up for those would lengthen every turn further.
+// So a turn makes up in full only for as much time as other work can account for, by these bounds.
+constexpr Duration exempt_request_time_max = std::chrono::microseconds(200);
+constexpr int follow_up_factor_max = 8;  // time outside the queue, relative to the step's own
+constexpr Duration other_work_max = std::chrono::milliseconds(100);
+
 }  // namespace
 
 struct LoopQueue::State : std::enable_shared_from_this<State> {
@@ -52,29 +59,42 @@ struct LoopQueue::State : std::enable_shared_from_this<State> {
   State(asio::any_io_executor of, Clock& with) : executor(std::move(of)), clock(with) {}
 
   void schedule() {
-    if (!std::exchange(scheduled, true)) post_to(executor, Wakeup(*this));
+    if (std::exchange(scheduled, true)) return;
+    outside_since = clock.now();
+    post_to(executor, Wakeup(*this));
   }
 
+  void add_other_work(Duration time) { other_work = std::min(other_work + time, other_work_max); }
+
   void wake() {
-    if (polls_left > 0) {
+    const Instant now = clock.now();
+    const Duration outside = std::max(now - outside_since, Duration());
+    const Duration owed = std::min(outside, other_work);
+    if (polls_left > 0 && owed < turn_time) {
       --polls_left;
       return post_to(executor, Wakeup(*this));
     }
-    const Instant now = clock.now();
+    polls_left = 0;
+    other_work -= owed;
     shared = now < shared_until;
     inline_steps = 0;
-    const Duration spent = run_turn(now);
-    if (step_time != Duration() && spent != Duration())
-      return timer->call_at(now + spent, Wakeup(*this));
+    const Duration spent = run_turn(now, std::max(owed, outside / follow_up_factor_max));
+    if (step_time != Duration() && spent != Duration()) {
+      outside_since = now + spent;
+      return timer->call_at(outside_since, Wakeup(*this));
+    }
     scheduled = false;
     if (steps.empty()) return;
     polls_left = polls_between_turns;
     schedule();
   }
 
-  Duration run_turn(Instant now) {
-    Duration spent{};
-    for (std::size_t left = steps.size(); left > 0 && spent < turn_time; --left) {
+  /// Steps that are queued during the turn run in it only within its `least` length.
+  Duration run_turn(Instant now, Duration least) {
+    Duration spent{}, elapsed{};
+    const std::size_t waiting = steps.size();
+    for (std::size_t done = 0; !steps.empty(); ++done) {
+      if (elapsed >= least && (done >= waiting || spent >= turn_time)) break;
       auto [of, step] = steps.pop();
       if (options.waits != nullptr) options.waits->record(now - step.queued);
       if (is_tenant(of)) longest_wait = std::max(longest_wait, now - step.queued);
@@ -83,6 +103,8 @@ struct LoopQueue::State : std::enable_shared_from_this<State> {
       const Instant began = std::exchange(now, clock.now());
       const Duration cost = step_time + std::clamp(now - began, step_cost_min, step_cost_max);
       steps.charge(of, cost);
+      elapsed += cost;
+      if (!is_tenant(of)) add_other_work(follow_up_factor_max * cost);
       spent += shared || !is_tenant(of) ? cost : step_time;  // a tenant alone gets long turns
     }
     return spent;
@@ -96,6 +118,8 @@ struct LoopQueue::State : std::enable_shared_from_this<State> {
   FairQueue<Step> steps{turn_time};
   WorkTracker tracker;
   Duration longest_wait{};
+  Instant outside_since{};  // when the Wakeup was scheduled, after which the loop has not slept
+  Duration other_work{};    // of no tenant, which no turn has made up for yet
   WorkClass last_tenant = WorkClass::none;
   Instant last_used = Instant::min();  // by that tenant
   Instant shared_until = Instant::min();
@@ -111,6 +135,7 @@ LoopQueue::LoopQueue(const asio::any_io_executor& executor, Clock& clock)
 bool LoopQueue::try_inline(StepSize size) {
   State& state = *state_;
   const WorkClass of = current_work_class;
+  if (of == WorkClass::none && state.scheduled) state.add_other_work(exempt_request_time_max);
   if (of == WorkClass::none || !state.options.fair) return true;
   if (!is_tenant(of)) return false;
   if (std::exchange(state.last_tenant, of) != of)

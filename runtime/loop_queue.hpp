@@ -19,14 +19,16 @@ constexpr StepSize step_of(std::size_t bytes) {
   return bytes <= 4096 ? StepSize::small : StepSize::large;
 }
 
-/// A FairQueue of steps, between which the loop polls its sockets. Each step belongs to the
+/// A FairQueue of steps, which run in turns between which the loop polls its sockets. A turn makes
+/// up for the time that work of no tenant took outside the queue. Each step belongs to the
 /// current_work_class of its caller, and must check epochs and locks when it runs. The limits on
 /// requests bound the queue. For use on its loop; waiting steps end with the loop's world.
 class LoopQueue {
  public:
   LoopQueue(const asio::any_io_executor& executor, Clock& clock);
 
-  /// Whether the caller may run its step now. If not, it calls push() or awaits turn().
+  /// Whether the caller may run its step now. If not, it calls push() or awaits turn(). Exempt
+  /// work calls it too, so that turns make up for its time.
   bool try_inline(StepSize size = StepSize::large);
   /// `step` is never called inside this call.
   void push(UniqueFunction<void()> step, WorkStage stage = WorkStage::begun);

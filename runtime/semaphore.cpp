@@ -1,6 +1,7 @@
 #include "runtime/semaphore.hpp"
 
 #include "base/check.hpp"
+#include "base/fair_queue.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/post.hpp"
 
@@ -28,21 +29,31 @@ struct BasicSemaphore<thread_safe>::State {
   void give_back(std::size_t units) {
     check(units <= used);
     used -= units;
+    grant_waiters();
+  }
+
+  void grant_waiters() {
     while (!queue.empty() && used + queue.front()->units <= capacity) {
-      Waiter& next = *queue.front();
-      queue.pop_front();
+      Waiter& next = *queue.pop().second;
+      queue.charge(next.of, Duration(static_cast<Duration::rep>(next.units)));
       used += next.units;
       next.granted = true;
       // On a loop that has ended, the callback may destroy the waiter.
-      std::exchange(next.on_granted, nullptr)();
+      if (next.on_granted) std::exchange(next.on_granted, nullptr)();
     }
+  }
+
+  /// A full queue still takes a class that has less than half of an equal share of it.
+  bool may_wait(WorkClass of) const {
+    if (queue.size() < waiters_max) return true;
+    return queue.size() / 2 < waiters_max && 2 * queue.size(of) * queue.classes() < waiters_max;
   }
 
   const std::size_t capacity;
   const std::size_t waiters_max;
   std::conditional_t<thread_safe, std::mutex, NoMutex> mutex;  // guards the rest, and all waiters
   std::size_t used = 0;
-  std::list<Waiter*> queue;
+  FairQueue<Waiter*> queue{Duration(1)};  // its cost is a unit, and an idle class wins a tie
 };
 
 template <bool thread_safe>
@@ -76,7 +87,7 @@ void BasicSemaphore<thread_safe>::Permit::detach() {
   {
     const std::lock_guard lock(state_->mutex);
     const bool queued = waiter_ && !waiter_->granted;
-    if (queued) state_->queue.erase(waiter_->position);
+    if (queued) state_->queue.erase(waiter_->of, WorkStage::fresh, waiter_.get());
     state_->give_back(queued ? 0 : units_);  // a waiter may have held up smaller ones
   }
   waiter_.reset();
@@ -120,11 +131,12 @@ auto BasicSemaphore<thread_safe>::enqueue(std::size_t units, std::function<void(
   units = std::min(units, state_->capacity);
   const std::lock_guard lock(state_->mutex);
   if (state_->try_take(units)) return {state_, units};
-  if (state_->queue.size() >= state_->waiters_max) return {};
+  if (!state_->may_wait(current_work_class)) return {};
   auto waiter = std::make_unique<Waiter>();
   waiter->units = units;
-  waiter->on_granted = std::move(on_granted);
-  waiter->position = state_->queue.insert(state_->queue.end(), waiter.get());
+  state_->queue.push(waiter->of, WorkStage::fresh, waiter.get());
+  state_->grant_waiters();  // it may have become the next waiter
+  if (!waiter->granted) waiter->on_granted = std::move(on_granted);
   Permit permit(state_, units);
   permit.waiter_ = std::move(waiter);
   return permit;

@@ -1,22 +1,24 @@
 // Limits on concurrent work and on the memory that it holds.
 #pragma once
 
+#include "base/work_class.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/task.hpp"
 
 #include <cstddef>
 #include <functional>
 #include <limits>
-#include <list>
 #include <memory>
 #include <utility>
 
 namespace ouro {
 
 /// A counting semaphore with permits, after Seastar's core/semaphore.hh. The owner chooses the
-/// unit, such as requests or bytes. Waiters are served in order of arrival, so that small requests
-/// cannot starve large ones. A request for more than the capacity takes the whole capacity, and so
-/// runs alone. Copies share their units. Only a request that has to wait allocates.
+/// unit, such as requests or bytes. Waiters form a FairQueue: the current_work_class that was
+/// granted the fewest units goes next, and its waiters in order of arrival. Nothing passes the next
+/// waiter because it fits, so small requests cannot starve large ones. A request for more than the
+/// capacity takes the whole capacity, and so runs alone. Copies share their units. Only a request
+/// that has to wait allocates.
 ///
 /// Use it as Semaphore or LoopSemaphore, below.
 template <bool thread_safe>
@@ -26,7 +28,7 @@ class BasicSemaphore {
     std::size_t units = 0;
     std::function<void()> on_granted;
     bool granted = false;
-    typename std::list<Waiter*>::iterator position;  // valid until granted
+    WorkClass of = current_work_class;
   };
 
  public:
@@ -65,7 +67,8 @@ class BasicSemaphore {
     std::size_t units_ = 0;
   };
 
-  /// Omit `waiters_max` only if no caller waits, or if another limit bounds the callers.
+  /// Omit `waiters_max` only if no caller waits, or if another limit bounds the callers. Classes
+  /// with few waiters may exceed it, up to twice as many in total.
   explicit BasicSemaphore(std::size_t capacity,
                           std::size_t waiters_max = std::numeric_limits<std::size_t>::max());
 

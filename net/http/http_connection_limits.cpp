@@ -138,6 +138,8 @@ bool HttpConnection::reserve_body(std::uint64_t bytes, Phase waiting) {
   // The last fifth of the timeout is left for reading the body and doing the work. A request that
   // started later would probably time out with an unknown outcome, which is worse than a 503.
   deadline_ = std::max(request_.received + body_timeout_ - body_timeout_ / 5, now_ + Duration(1));
+  const HttpHandlerState* const state = request_.head.handler_state.get();
+  const WorkScope scope(state != nullptr ? state->work_class : WorkClass::none);
   body_permit_ =
       shared_->body_budget.enqueue(bytes, [weak = weak_from_this(), loop = shared_->executor] {
         asio::post(loop, [weak] {

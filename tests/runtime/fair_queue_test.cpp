@@ -5,6 +5,7 @@
 #include "runtime/frame.hpp"
 #include "runtime/loop_queue.hpp"
 #include "runtime/peer_budget.hpp"
+#include "runtime/post.hpp"
 #include "runtime/reply.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/virtual_time.hpp"
@@ -49,7 +50,9 @@ class Model {
   }
 
   void pop() {
+    const auto announced = queue_.front();
     const auto [of, item] = queue_.pop();
+    if (item != announced) FAIL("front() named another item");
     if (item.second != popped_[{of, item.first}]++) FAIL("an item was overtaken");
     for (const WorkClass other : classes)
       // NOLINTNEXTLINE(readability-container-size-empty): empty() covers all classes.
@@ -131,6 +134,59 @@ TEST_CASE("a mark waits for the earlier steps of all classes, and not for later 
   REQUIRE(loop.scheduler.run_until([&mark] { return mark.expired(); }, 1s));
   CHECK(done == 10);
   CHECK((loop.queue.take_longest_wait() > 100ms));
+}
+
+/// Only work advances it.
+struct WorkClock final : Clock {
+  explicit WorkClock(Clock& of) : timers(of) {}
+  Instant now() const override { return time; }
+  WallTime wall() const override { return 0; }
+  std::unique_ptr<Timer> make_timer() override { return timers.make_timer(); }
+
+  Clock& timers;
+  Instant time{};
+};
+
+/// Two tenants that always have a step of 50 µs waiting, beside work outside the queue.
+struct BusyLoop : VirtualTime {
+  /// The tenants' part of the time, if each poll serves 100 requests of the class `of` in 5 ms.
+  double share_beside(WorkClass of) {
+    for (const WorkClass tenant : {heavy, light, heavy}) {
+      const WorkScope scope(tenant);
+      if (!queue.try_inline()) step();
+    }
+    poll(of);
+    scheduler.run_for(1s);
+    return static_cast<double>(in_steps.count()) / static_cast<double>(used().count());
+  }
+  Duration used() const { return work.time.time_since_epoch(); }
+  void step() {
+    queue.push([this] {
+      work.time += 50us;
+      in_steps += 50us;
+      if (used() < 1s) step();
+    });
+  }
+  void poll(WorkClass of) {
+    const WorkScope scope(of);
+    for (int i = 0; i < 100; ++i) queue.try_inline();
+    work.time += 5ms;
+    if (used() < 1s) post_to(scheduler.executor(life), [this, of] { poll(of); });
+  }
+
+  WorkClock work{clock};
+  LoopQueue queue{scheduler.executor(life), work};
+  Duration in_steps{};
+};
+
+TEST_CASE("queued steps get half of a loop beside exempt work", "[fair]") {
+  const double share = BusyLoop().share_beside(WorkClass::none);
+  CHECK((share > 0.45 && share < 0.55));
+}
+
+TEST_CASE("the tenants' own work outside the queue lengthens turns only a little", "[fair]") {
+  const double share = BusyLoop().share_beside(heavy);
+  CHECK((share > 0.1 && share < 0.15));
 }
 
 TEST_CASE("waiting steps are destroyed with their world", "[fair]") {

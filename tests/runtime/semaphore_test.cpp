@@ -5,6 +5,7 @@
 #include "tests/support/catch.hpp"
 #include "tests/support/virtual_time.hpp"
 
+#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,6 +41,52 @@ TEST_CASE("a claim that leaves the queue lets those behind it proceed") {
   CHECK(small.granted());
 }
 
+/// Claims that record the order in which they are granted after waiting.
+struct Claims {
+  Semaphore::Permit& add(char name, std::size_t units) {
+    const WorkScope scope(static_cast<WorkClass>(name));
+    return permits.emplace_back(budget.enqueue(units, [this, name] { order += name; }));
+  }
+  void drain() {
+    for (std::size_t round = 0; round < permits.size(); ++round)
+      for (Semaphore::Permit& permit : permits)
+        if (permit.granted()) permit.release();
+  }
+
+  Semaphore budget;
+  std::string order{};
+  std::deque<Semaphore::Permit> permits{};
+};
+
+TEST_CASE("waiting classes are granted equal numbers of units", "[fair]") {
+  Claims claims{Semaphore(6)};
+  for (int i = 0; i < 4; ++i) claims.add('a', 6);
+  for (int i = 0; i < 6; ++i) claims.add('b', 2);
+  claims.drain();
+  CHECK(claims.order == "abbbabbba");
+}
+
+TEST_CASE("an idle class takes free units that a busy one cannot use, but not for ever", "[fair]") {
+  Claims claims{Semaphore(10)};
+  for (int i = 0; i < 3; ++i) claims.add('a', 6);
+  claims.permits.front().release();
+  int passed = 0;
+  for (; passed < 100 && claims.add('b', 1).granted(); ++passed) claims.permits.back().release();
+  CHECK((passed >= 6 && passed <= 8));
+  CHECK(claims.order == "a");  // a claim that did not wait gets no callback
+}
+
+TEST_CASE("a class that fills the queue does not shut out others, and the queue stays bounded",
+          "[fair]") {
+  Claims claims{Semaphore(1, 8)};
+  for (int i = 0; i < 20; ++i) claims.add('a', 1);
+  CHECK(claims.budget.waiting() == 8);
+  claims.add('b', 1);
+  CHECK(claims.budget.waiting() == 9);
+  for (char name = 'c'; name <= 'z'; ++name) claims.add(name, 1);
+  CHECK(claims.budget.waiting() == 16);
+}
+
 TEST_CASE("a claim larger than the budget runs alone") {
   const Semaphore budget(10);
   const auto huge = budget.enqueue(100, [] {});
@@ -55,6 +102,7 @@ TEST_CASE("random claims never exceed the budget and all return to it") {
     std::vector<Semaphore::Permit> permits(8);
     for (int step = 0; step < 200; ++step) {
       Semaphore::Permit& permit = permits[random.below(permits.size())];
+      const WorkScope scope(static_cast<WorkClass>(random.below(4)));
       if (random.below(3) == 0)
         permit.shrink(random.below(50));
       else

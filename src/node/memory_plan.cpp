@@ -10,6 +10,8 @@ constexpr std::size_t mebibyte = std::size_t{1} << 20;
 constexpr std::size_t fixed_overhead = 96 * mebibyte;
 /// The response budget is checked before a response is added, so one more may be held.
 constexpr std::size_t largest_response = 16 * mebibyte;
+/// The engine commits in order, so a small write waits for this much of large ones.
+constexpr std::size_t large_commits = 4 * mebibyte;
 
 }  // namespace
 
@@ -17,8 +19,7 @@ MemoryPlan plan_memory(std::size_t engine_bytes, std::size_t loops) {
   MemoryPlan plan;
   // The minimum holds the largest body, which is a batch.
   plan.request_bodies = std::clamp(engine_bytes / 8, 16 * mebibyte, 128 * mebibyte);
-  // Three quarters of the engine's commit queue. The rest is for small writes.
-  plan.commits = std::max(engine_bytes / 8, 16 * mebibyte) / 4 * 3;
+  plan.commits = large_commits;
   plan.reads = plan.request_bodies / 2;
   plan.responses_per_loop = std::clamp(engine_bytes / 4 / loops, 32 * mebibyte, 256 * mebibyte);
   // All admitted bodies may be bound for one peer.

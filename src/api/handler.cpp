@@ -53,9 +53,36 @@ Task<HttpResponse> run_route(const Route& route, Call call) {
   return route.action.run(std::move(call));
 }
 
+/// The class of a request that has no tenant. Probes, leases and locks are exempt.
+WorkClass class_of_route(const Route& route) {
+  if (route.traffic == RouteTraffic::watch) return WorkClass::watches;
+  const std::string_view path = route.path;
+  const bool probes = path == "/livez" || path == "/readyz" || path == "/startupz";
+  if (probes || route.traffic == RouteTraffic::coordination) return WorkClass::none;
+  const bool moves_records = path == "/v1/backup/records/{bucket}" ||
+                             path == "/v1/backup/changes/{bucket}" || path == "/v1/backup/scan" ||
+                             path == "/v1/backup/check";
+  return moves_records ? WorkClass::backups : WorkClass::administration;
+}
+
+Task<HttpResponse> run_in_turn(const Route& route, Call call) {
+  current_work_class = class_of_route(route);
+  co_await call.services.meter.queue().turn(WorkStage::fresh);
+  co_return co_await run_route(route, std::move(call));
+}
+
+/// Guard has already given a tenant's request its turn.
+bool needs_turn(const Route& route, const Call& call) {
+  if (route.traffic >= RouteTraffic::key) return false;
+  const WorkScope scope(class_of_route(route));
+  return !call.services.meter.queue().try_inline();
+}
+
 Continuation start_route(const Route& route, Call& call, HttpResponse& response) {
+  const RouteRunner run = needs_turn(route, call) ? run_in_turn : run_route;
   if (needs_supervision(call.caller))
-    return respond_later(run_supervised(run_route, std::move(call)), response);
+    return respond_later(run_supervised(run, std::move(call)), response);
+  if (run != run_route) return respond_later(run(route, std::move(call)), response);
   if (has_encoded_body(route, call.request.head))
     return respond_later(decode_and_run(route, std::move(call)), response);
   return route.action.start(call, response);

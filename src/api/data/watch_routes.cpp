@@ -6,6 +6,7 @@
 #include "api/http/event_source.hpp"
 #include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
+#include "base/work_class.hpp"
 #include "runtime/coroutine.hpp"
 #include "security/authenticator.hpp"
 #include "strong/request.hpp"
@@ -83,6 +84,7 @@ class EventStream final : public HttpBodySource {
 
   Task<Result<SharedBytes>> next() override {
     if (said_all_) co_return SharedBytes();
+    current_work_class = WorkClass::watches;
     // Waiting before the read holds no values. The next ones may be small, so it never fails.
     if (was_large_ && !ended_) static_cast<void>(co_await await_unsent_room(unsent_, clock_));
     const Duration longest = source_->style().resolves ? resolved_interval : heartbeat;

@@ -6,6 +6,7 @@
 #include "kv/model/types/member_key.hpp"
 #include "kv/replica/log_retention.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/loop_queue.hpp"
 #include "runtime/when_all.hpp"
 
 #include <algorithm>
@@ -284,6 +285,9 @@ Task<void> ClientFeed::collect(Instant deadline) {
   // While writes go on, changes are pending at every call. The listing and the arcs that are behind
   // must advance all the same, so the first step is always taken.
   for (bool first = true;; first = false) {
+    // One write wakes every watch. They wait before they take their events, and so hold none.
+    LoopQueue& queue = context_.with.loop.queue();
+    if (!queue.try_inline()) co_await queue.turn(WorkStage::fresh);
     update();
     add_marks();
     if (is_interrupted() || context_.now() >= deadline) break;

@@ -44,6 +44,7 @@ ShardClient::ShardClient(Router& router, const cluster::Metadata& metadata, Loop
     : router_(router),
       metadata_(metadata),
       clock_(loop.clock()),
+      queue_(loop.queue()),
       nursery_(loop.executor(), loop.clock()) {}
 
 Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {

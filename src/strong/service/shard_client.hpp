@@ -64,6 +64,7 @@ class ShardClient {
   ShardClient(Router& router, const cluster::Metadata& metadata, Loop& loop);
 
   Clock& clock() { return clock_; }
+  LoopQueue& queue() { return queue_; }
   std::shared_ptr<const cluster::View> view() const { return metadata_.view(); }
   /// For tasks that may outlive the request that started them.
   Nursery& nursery() { return nursery_; }
@@ -105,6 +106,7 @@ class ShardClient {
   Router& router_;
   const cluster::Metadata& metadata_;
   Clock& clock_;
+  LoopQueue& queue_;
   Nursery nursery_;
   std::map<Era, Learned> learned_;  // by first era
   bool closed_ = false;

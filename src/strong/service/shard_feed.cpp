@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/loop_queue.hpp"
 #include "strong/model/cursors.hpp"
 #include "strong/service/feed_fetch.hpp"
 
@@ -95,6 +96,9 @@ class ShardFeed final : public Feed {
     const Instant page_deadline = std::max(deadline, clock_.now() + copy_page_patience);
     value_bytes_ = 0;
     took_page_ = false;
+    // One write wakes every feed. They wait before they take their changes, and so hold none.
+    LoopQueue& queue = subscription_->client().queue();
+    if (!queue.try_inline()) co_await queue.turn(WorkStage::fresh);
     for (collect(changes); !is_worth_returning(changes) && !failure_ && !woken_; collect(changes)) {
       if (!fetch_) start_fetch(clock_.now() + feed_silence_max, copy_gap_max);
       Instant until = cursor_.copying ? page_deadline : deadline;
@@ -106,6 +110,7 @@ class ShardFeed final : public Feed {
         co_await subscription_->synchronize(shards_, clock_.now() + synchronize_timeout);
       else
         break;
+      if (!queue.try_inline()) co_await queue.turn(WorkStage::fresh);
     }
     woken_ = false;
     if (failure_ && changes.empty() && !listed_) co_return *failure_;

@@ -53,6 +53,8 @@ void BlockCache::insert(BlockSlot& slot, std::shared_ptr<const Block> block) {
   shards_[slot.shard_]->insert(slot, std::move(block));
 }
 
+bool BlockCache::has_room(const BlockSlot& slot) const { return shards_[slot.shard_]->has_room(); }
+
 void BlockCache::forget(std::vector<BlockSlot>& slots) {
   for (std::size_t shard = 0; shard < shards_.size(); ++shard)
     shards_[shard]->forget(slots, static_cast<std::uint16_t>(shard));

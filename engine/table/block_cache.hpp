@@ -68,6 +68,8 @@ class BlockCache {
   /// Keeps `block`, which lies in home(slot), if it still can; of two that were loaded at once the
   /// first stays.
   void insert(BlockSlot& slot, std::shared_ptr<const Block> block);
+  /// Whether the slot's block can be cached without evicting another.
+  bool has_room(const BlockSlot& slot) const;
   /// Gives up all blocks of a file that is closed. Nobody else uses the slots any more.
   void forget(std::vector<BlockSlot>& slots);
 

@@ -178,6 +178,12 @@ void BlockCacheShard::insert(BlockSlot& slot, std::shared_ptr<const Block> block
   put_locked(slot, *chunk, std::move(block));
 }
 
+// Eviction begins one chunk below the capacity, and then frees a whole chunk.
+bool BlockCacheShard::has_room() const {
+  const std::lock_guard lock(mutex_);
+  return bytes_ + 2 * (chunk_size_ != 0 ? chunk_size_ : capacity_ / chunks_min) <= capacity_;
+}
+
 // Under the lock for all of them, even those that look empty: an eviction may be at work on a slot.
 void BlockCacheShard::forget(std::vector<BlockSlot>& slots, std::uint16_t shard) {
   Gone gone;

@@ -9,6 +9,7 @@
 #include <bit>
 #include <cstring>
 #include <limits>
+#include <tuple>
 #include <utility>
 
 namespace ouro::engine {
@@ -67,6 +68,7 @@ class Columns {
       keys += size;
       tails += size > prefix_size ? size - prefix_size : 0;
     }
+    value_sizes_ = lengths.rest();
     for (std::size_t i = 0; i < count; ++i) values += lengths.varint_up_to(value_size_max);
     const std::string_view bytes = lengths.rest();
     if (!lengths.ok() || tails > bytes.size() || values != bytes.size() - tails) return false;
@@ -77,10 +79,32 @@ class Columns {
     return total <= std::numeric_limits<std::uint32_t>::max();
   }
 
+  /// After measure(): keeps only the first entry that is not before `read`, or else the last.
+  void select(const PointRead& read) {
+    Reader key_sizes(rest_);
+    Reader value_sizes(value_sizes_);
+    std::size_t at = 0;
+    for (; at + 1 < count && first_prefix_ <= read.prefix; ++at) {
+      Reader next = key_sizes;
+      const auto key_size = static_cast<std::size_t>(next.varint());
+      const std::string_view tail = tails_.substr(0, key_size - std::min(key_size, prefix_size));
+      if (first_prefix_ == read.prefix && !is_before(tail, key_size, sequence_at(at), read)) break;
+      key_sizes = next;
+      tails_.remove_prefix(tail.size());
+      values_.remove_prefix(static_cast<std::size_t>(value_sizes.varint()));
+      first_prefix_ += narrow(steps_, at, prefix_width_);
+    }
+    count = 1;
+    kinds_ = kinds_.substr(at, 1);
+    sequences_.remove_prefix(at * sequence_width_);
+    rest_ = key_sizes.rest();
+    value_sizes_ = value_sizes.rest();
+    heap_size = Block::entry_head_size + key_sizes.varint() + value_sizes.varint();
+  }
+
   bool fill(Block& block) {
     Reader key_sizes(rest_);
-    Reader value_sizes(rest_);
-    for (std::size_t i = 0; i < count; ++i) value_sizes.varint();
+    Reader value_sizes(value_sizes_);
     const std::span<std::uint64_t> prefixes = block.writable_prefixes();
     const std::span<std::uint32_t> offsets = block.writable_offsets();
     char* const heap = block.writable_heap();
@@ -88,7 +112,7 @@ class Columns {
     std::uint64_t prefix = first_prefix_;
     for (std::size_t i = 0; i < count; ++i) {
       if (i > 0) prefix += narrow(steps_, i - 1, prefix_width_);
-      const Sequence sequence = smallest_sequence_ + narrow(sequences_, i, sequence_width_);
+      const Sequence sequence = sequence_at(i);
       if (sequence > sequence_max || !known(kinds_[i])) return false;
       prefixes[i] = prefix;
       offsets[i] = static_cast<std::uint32_t>(at - heap);
@@ -111,6 +135,17 @@ class Columns {
   std::size_t heap_size = 0;
 
  private:
+  /// For an entry with the prefix of `read`. Keys of up to eight bytes then differ only in size.
+  static bool is_before(std::string_view tail, std::size_t key_size, Sequence sequence,
+                        const PointRead& read) {
+    return std::tuple(tail, key_size, read.at_most) <
+           std::tuple(tail_of(read.key), read.key.size(), sequence);
+  }
+
+  Sequence sequence_at(std::size_t index) const {
+    return smallest_sequence_ + narrow(sequences_, index, sequence_width_);
+  }
+
   static bool known(char kind) {
     return kind == static_cast<char>(EntryKind::put) ||
            kind == static_cast<char>(EntryKind::remove) ||
@@ -148,7 +183,7 @@ class Columns {
   std::size_t prefix_width_ = 0, sequence_width_ = 0;
   std::uint64_t first_prefix_ = 0;
   Sequence smallest_sequence_ = 0;
-  std::string_view kinds_, steps_, sequences_, rest_, tails_, values_;
+  std::string_view kinds_, steps_, sequences_, rest_, value_sizes_, tails_, values_;
 };
 
 }  // namespace
@@ -202,9 +237,11 @@ std::string_view BlockBuilder::finish() {
   return block_;
 }
 
-std::shared_ptr<const Block> unpack_block(std::string_view bytes, BlockHome* home) {
+std::shared_ptr<const Block> unpack_block(std::string_view bytes, BlockHome* home,
+                                          const PointRead* only) {
   Columns columns;
   if (!columns.read(bytes) || !columns.measure()) return nullptr;
+  if (only != nullptr) columns.select(*only);
   std::shared_ptr<Block> block = Block::make(columns.count, columns.heap_size, home);
   if (!columns.fill(*block)) return nullptr;
   return block;

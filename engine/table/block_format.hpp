@@ -45,6 +45,11 @@ class BlockBuilder {
 
 /// The block that `bytes` hold; null if they are none. Order is not checked: the checksum vouches
 /// for what the builder wrote; every length is. With `home` the block lies there.
-std::shared_ptr<const Block> unpack_block(std::string_view bytes, BlockHome* home = nullptr);
+///
+/// With `only`, the packed block is searched and the result has one entry: the first that is not
+/// before that read, or else the last. Block::lower_bound() for the read then finds the same entry
+/// as in the whole block, or none. Of the other entries only the lengths are checked.
+std::shared_ptr<const Block> unpack_block(std::string_view bytes, BlockHome* home = nullptr,
+                                          const PointRead* only = nullptr);
 
 }  // namespace ouro::engine

@@ -131,7 +131,9 @@ Result<SharedBytes> TableReader::read_value(const ValuePointer& pointer, const R
     return damaged(0, "an entry points to a value file that the manifest does not list");
   guard.release();
   Result<SharedBytes> value = (*file)->read(pointer, options.body, options.mode);
-  if (value && whole && options.fill_cache) store_.value_cache.insert(key, *value);
+  if (value && whole && options.fill_cache)
+    store_.value_cache.insert(key, *value,
+                              store_.value_doorkeeper.admits(pointer.file, pointer.offset));
   return value;
 }
 
@@ -382,10 +384,10 @@ Status TableReader::get(const PointRead& read, std::size_t partition, Found& fou
   const Result<bool> possible = find_block(read, id, guard);
   if (!possible) return possible.error();
   if (!*possible) return {};
-  auto block = this->block(id, read.mode, guard);
-  if (!block) return block.error();
-  const std::size_t at = (*block)->lower_bound(read.prefix, read.key, read.at_most);
-  return get_from({id, std::move(*block), at}, read, found, guard);
+  Result<BlockPosition> place = block(id, read, guard);
+  if (!place) return place.error();
+  place->at = place->block->lower_bound(read.prefix, read.key, read.at_most);
+  return get_from(std::move(*place), read, found, guard);
 }
 
 Status TableReader::get_from(BlockPosition place, const PointRead& read, Found& found,
@@ -413,17 +415,32 @@ Status TableReader::get_from(BlockPosition place, const PointRead& read, Found& 
   return {};
 }
 
-Result<std::shared_ptr<const Block>> TableReader::block(BlockId id, ReadMode mode,
-                                                        Guard& guard) const {
+Result<BlockPosition> TableReader::block(BlockId id, const PointRead& read, Guard& guard) const {
+  const auto whole = [id](std::shared_ptr<const Block> block) {
+    const std::size_t bytes = block->memory();
+    return BlockPosition{id, std::move(block), 0, bytes};
+  };
   if (const auto* partition = guard.peek<IndexPartition>(index_slot(id.partition)))
     if (auto cached = partition->slots[id.number].find()) {
       store_.cache_hits.add();
-      return cached;
+      return whole(std::move(cached));
     }
   guard.release();
-  const auto partition = pin_index(id.partition, {mode});
+  const auto partition = pin_index(id.partition, {read.mode});
   if (!partition) return partition.error();
-  return block(**partition, id.number, mode);
+  const Index& index = (*partition)->index;
+  const std::uint64_t offset = index.offset(id.number);
+  if (store_.cache.has_room((*partition)->slots[id.number]) ||
+      store_.block_doorkeeper.admits(meta_.number, offset)) {
+    auto loaded = block(**partition, id.number, read.mode);
+    if (!loaded) return loaded.error();
+    return whole(std::move(*loaded));
+  }
+  store_.cache_misses.add();
+  const Result<std::string_view> packed = read_packed(index, id.number, read.mode);
+  auto entry = unpack(packed, offset, nullptr, &read);
+  if (!entry) return entry.error();
+  return BlockPosition{id, std::move(*entry), 0, packed->size()};
 }
 
 Result<std::shared_ptr<const Block>> TableReader::block(const IndexPartition& partition,
@@ -448,16 +465,21 @@ Result<std::shared_ptr<const Block>> TableReader::block(const IndexPartition& pa
 
 Result<std::shared_ptr<const Block>> TableReader::load(const IndexPartition& partition,
                                                        std::size_t number, ReadMode mode) const {
-  const std::uint64_t offset = partition.index.offset(number);
-  const std::uint64_t size = partition.index.stored_size(number);
+  auto block = unpack(read_packed(partition.index, number, mode), partition.index.offset(number),
+                      &store_.cache.home(partition.slots[number]));
+  if (block) store_.cache.insert(partition.slots[number], *block);
+  return block;
+}
+
+Result<std::string_view> TableReader::read_packed(const Index& index, std::size_t number,
+                                                  ReadMode mode) const {
+  const std::uint64_t offset = index.offset(number);
+  const std::uint64_t size = index.stored_size(number);
   thread_local Scratch scratch;
   const std::span<char> stored = scratch.take(size);
   const Status read = read_blocks(offset, stored, mode);
   if (!read) return read.error();
-  auto block =
-      decode_block({stored.data(), size}, offset, &store_.cache.home(partition.slots[number]));
-  if (block) store_.cache.insert(partition.slots[number], *block);
-  return block;
+  return open_block({stored.data(), size}, offset);
 }
 
 Status TableReader::read_blocks(std::uint64_t offset, std::span<char> into, ReadMode mode) const {
@@ -498,8 +520,12 @@ Result<std::shared_ptr<const Block>> TableReader::read_uncached(const Section& b
 }
 
 Result<std::shared_ptr<const Block>> TableReader::decode_block(std::string_view stored,
-                                                               std::uint64_t offset,
-                                                               BlockHome* home) const {
+                                                               std::uint64_t offset) const {
+  return unpack(open_block(stored, offset), offset);
+}
+
+Result<std::string_view> TableReader::open_block(std::string_view stored,
+                                                 std::uint64_t offset) const {
   const auto trailer = decode_block_trailer(stored, seed_ ^ offset);
   if (!trailer || trailer->type != BlockType::data)
     return damaged(offset, "a block's checksum does not match");
@@ -515,7 +541,14 @@ Result<std::shared_ptr<const Block>> TableReader::decode_block(std::string_view 
       return damaged(offset, "a block cannot be decompressed");
     raw = {room.data(), trailer->raw_size};
   }
-  auto block = unpack_block(raw, home);
+  return raw;
+}
+
+Result<std::shared_ptr<const Block>> TableReader::unpack(const Result<std::string_view>& packed,
+                                                         std::uint64_t offset, BlockHome* home,
+                                                         const PointRead* only) const {
+  if (!packed) return packed.error();
+  auto block = unpack_block(*packed, home, only);
   if (!block) return damaged(offset, "a block is malformed");
   return block;
 }

@@ -67,6 +67,7 @@ struct BlockPosition {
   BlockId id;
   std::shared_ptr<const Block> block;
   std::size_t at;  ///< The first entry that is not before what was searched; may be the count.
+  std::size_t bytes = 0;  ///< Of all entries, even if `block` has only one.
 };
 
 /// An open SSTable: its top-level index is held in memory; indexes, filters and blocks are cached.
@@ -135,8 +136,9 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   Result<bool> find_block(const PointRead& read, BlockId& id, Guard& guard) const;
   /// Asks the processor for the block, or in a blocking read the operating system.
   void prefetch_block(BlockId id, ReadMode mode, Guard& guard) const;
-  /// A block through the cache.
-  Result<std::shared_ptr<const Block>> block(BlockId id, ReadMode mode, Guard& guard) const;
+  /// A block through the cache, not searched yet. If the cache does not admit it, only the entry
+  /// that `read` needs is unpacked.
+  Result<BlockPosition> block(BlockId id, const PointRead& read, Guard& guard) const;
   /// Sets `found` if the table has a version of the key that the read may see, else leaves it
   /// alone. `place` is in the block that find_block() named.
   Status get_from(BlockPosition place, const PointRead& read, Found& found, Guard& guard) const;
@@ -224,9 +226,16 @@ class TableReader : public std::enable_shared_from_this<TableReader> {
   Result<std::shared_ptr<const Block>> load(const IndexPartition& partition, std::size_t number,
                                             ReadMode mode) const;
   Status read_blocks(std::uint64_t offset, std::span<char> into, ReadMode mode) const;
+  /// Reads, checks and decompresses a block. The bytes last until this thread reads another.
+  Result<std::string_view> read_packed(const Index& index, std::size_t number, ReadMode mode) const;
+  /// The same for a stored block that was read from `offset`.
+  Result<std::string_view> open_block(std::string_view stored, std::uint64_t offset) const;
   /// Checks and decodes a stored block that was read from `offset`; see unpack_block().
-  Result<std::shared_ptr<const Block>> decode_block(std::string_view stored, std::uint64_t offset,
-                                                    BlockHome* home = nullptr) const;
+  Result<std::shared_ptr<const Block>> decode_block(std::string_view stored,
+                                                    std::uint64_t offset) const;
+  Result<std::shared_ptr<const Block>> unpack(const Result<std::string_view>& packed,
+                                              std::uint64_t offset, BlockHome* home = nullptr,
+                                              const PointRead* only = nullptr) const;
   Error damaged(std::uint64_t offset, std::string_view what) const;
 
   const TableStore& store_;

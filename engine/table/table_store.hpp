@@ -6,6 +6,7 @@
 #include "engine/found_corruption.hpp"
 #include "engine/options.hpp"
 #include "engine/table/block_cache.hpp"
+#include "engine/table/doorkeeper.hpp"
 #include "engine/table/partition_cache.hpp"
 #include "engine/value/value_cache.hpp"
 
@@ -60,6 +61,9 @@ struct TableStore {
   /// See enable_value_dictionaries(). Also set by opening a value file of that format.
   mutable std::atomic<bool> value_dictionaries{false};
   mutable ValueCache value_cache;
+  /// Their windows are about a quarter of the cached blocks, and about all cached values of 1 KiB.
+  mutable Doorkeeper block_doorkeeper{options.memory_bytes / (32 << 10)};
+  mutable Doorkeeper value_doorkeeper{options.memory_bytes / (8 << 10)};
   mutable std::mutex value_files_mutex;
   mutable std::map<std::uint64_t, std::weak_ptr<ValueFile>> value_files;  ///< Kept by ValueFile.
   mutable std::mutex corruption_mutex;

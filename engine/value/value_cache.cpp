@@ -24,11 +24,12 @@ std::optional<SharedBytes> ValueCache::find(Key key) {
   return found->second->second;
 }
 
-void ValueCache::insert(Key key, const SharedBytes& value) {
+void ValueCache::insert(Key key, const SharedBytes& value, bool may_evict) {
   Shard& shard = shard_of(key);
   Entries evicted;
   const std::lock_guard lock(shard.mutex);
   if (cached_size(value) > shard.capacity / 2) return;
+  if (!may_evict && shard.bytes + cached_size(value) > shard.capacity) return;
   const auto [slot, is_new] = shard.index.try_emplace(key);
   if (!is_new) return;
   slot->second = shard.entries.emplace(shard.entries.begin(), key, value);

@@ -22,7 +22,8 @@ class ValueCache {
 
   std::optional<SharedBytes> find(Key key);
   /// Ignores a value that would take more than half of its shard.
-  void insert(Key key, const SharedBytes& value);
+  /// Without `may_evict`, also one for which there is no room.
+  void insert(Key key, const SharedBytes& value, bool may_evict = true);
   void set_capacity(std::size_t bytes);
 
  private:

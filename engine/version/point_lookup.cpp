@@ -135,11 +135,11 @@ class Walk {
   void prefetch_block() { file_->prefetch_block(id_, view_.options.mode, guard_); }
 
   Status take_block() {
-    auto block = file_->block(id_, view_.options.mode, guard_);
-    if (!block) return block.error();
-    if (!charge(view_, (*block)->memory())) return over_read_limit();
-    (*block)->prefetch_search(read_.prefix);
-    place_ = {id_, std::move(*block), 0};
+    Result<BlockPosition> place = file_->block(id_, read_, guard_);
+    if (!place) return place.error();
+    if (!charge(view_, place->bytes)) return over_read_limit();
+    place->block->prefetch_search(read_.prefix);
+    place_ = std::move(*place);
     return {};
   }
 

@@ -10,11 +10,11 @@
 namespace ouro::engine::block_test {
 namespace {
 
-std::shared_ptr<const Block> parse(std::string_view bytes) {
+std::shared_ptr<const Block> parse(std::string_view bytes, const PointRead* only = nullptr) {
   // In memory of its own, so that the address sanitizer sees a step past its end.
   const auto copy = std::make_unique<char[]>(bytes.size());
   std::memcpy(copy.get(), bytes.data(), bytes.size());
-  return unpack_block({copy.get(), bytes.size()});
+  return unpack_block({copy.get(), bytes.size()}, nullptr, only);
 }
 
 std::string build(const std::vector<Item>& items) {
@@ -56,7 +56,8 @@ TEST_CASE("a block finds every place among short keys, equal prefixes and many v
     CAPTURE(seed);
     SeededRandom random(seed);
     const auto items = random_items(random, 1 + random.below(200));
-    const auto block = parse(build(items));
+    const std::string packed = build(items);
+    const auto block = parse(packed);
     REQUIRE(block);
     auto targets = random_items(random, 100);
     targets.insert(targets.end(), items.begin(), items.end());
@@ -66,6 +67,10 @@ TEST_CASE("a block finds every place among short keys, equal prefixes and many v
       const std::size_t place =
           block->lower_bound(key_prefix(target.key), target.key, target.sequence);
       REQUIRE(place == expected_place(items, target));
+      const PointRead read(target.key, target.sequence, ReadMode::cached);
+      const auto one = parse(packed, &read);
+      REQUIRE((one && one->count() == 1));
+      REQUIRE(item_of(one->entry(0)) == items[std::min(place, items.size() - 1)]);
     }
   }
 }
@@ -138,16 +143,23 @@ TEST_CASE("a block lies where its home puts it and keeps the owner of the place"
 TEST_CASE("a malformed block is refused and never read past its end") {
   const std::string good = build({put("alpha", 3, "one"), put("beta", 2, "two")});
   REQUIRE(parse(good));
-  for (std::size_t size = 0; size < good.size(); ++size) CHECK(!parse(good.substr(0, size)));
-  CHECK(!parse(good + "x"));
+  const PointRead first("alpha", 9, ReadMode::cached), second("beta", 9, ReadMode::cached);
+  const std::array<const PointRead*, 3> reads{nullptr, &first, &second};
+  for (const PointRead* const only : reads) {
+    for (std::size_t size = 0; size < good.size(); ++size)
+      CHECK(!parse(good.substr(0, size), only));
+    CHECK(!parse(good + "x", only));
+  }
   SeededRandom random(5);
   for (int round = 0; round < 2000; ++round) {
     std::string bad = good;
     const auto place = static_cast<std::size_t>(random.below(good.size()));
     bad[place] = static_cast<char>(bad[place] ^ (1 + random.below(255)));
     // Whatever is accepted must be readable: the address sanitizer watches.
-    if (const auto block = parse(bad))
-      for (std::size_t i = 0; i < block->count(); ++i) static_cast<void>(item_of(block->entry(i)));
+    for (const PointRead* const only : reads)
+      if (const auto block = parse(bad, only))
+        for (std::size_t i = 0; i < block->count(); ++i)
+          static_cast<void>(item_of(block->entry(i)));
   }
   std::string count = good;
   store_fixed<std::uint32_t>(count.data(), UINT32_MAX);

@@ -174,6 +174,62 @@ TEST_CASE("a cached read of a block that is not in memory says so, and never wai
   check_found(find(*table, "key", 1, ReadMode::cached), put("key", 1, "value"));
 }
 
+/// A table of small blocks, whose first half has filled the cache.
+struct FullCache {
+  FullCache() {
+    SeededRandom random(7);
+    for (int i = 1000; i < 3000; ++i)
+      items.push_back(put("key " + std::to_string(i), 1,
+                          std::string(150, 'v') + std::to_string(random.next())));
+    table = tables.table(items);
+    tables.store.partitions.set_budget(128 << 10);
+    for (std::size_t i = 0; i < items.size() / 2; ++i)
+      check_found(find(*table, items[i].key, 1), items[i]);
+  }
+
+  /// Whether the lookup needed the file.
+  bool misses(const Item& item) {
+    const std::uint64_t before = tables.store.cache_misses.value();
+    check_found(find(*table, item.key, 1), item);
+    return tables.store.cache_misses.value() > before;
+  }
+
+  Tables tables{small_blocks(1000)};
+  std::vector<Item> items;
+  std::shared_ptr<TableReader> table;
+};
+
+TEST_CASE("a full cache admits a block at its second miss") {
+  const auto format = each_table_format();
+  FullCache full;
+  CHECK(full.misses(full.items.back()));
+  CHECK(full.misses(full.items.back()));
+  CHECK(!full.misses(full.items.back()));
+}
+
+TEST_CASE("lookups that read each block once evict nothing") {
+  const auto format = each_table_format();
+  FullCache full;
+  const Item& hot = full.items[full.items.size() / 2 - 1];
+  static_cast<void>(full.misses(hot));
+  for (std::size_t i = 1020; i < full.items.size(); i += 10) CHECK(full.misses(full.items[i]));
+  CHECK(!full.misses(hot));
+}
+
+TEST_CASE("a lookup that bypasses the cache finds a corrupt block") {
+  const auto format = each_table_format();
+  FullCache full;
+  const auto last = full.table->block_at(full.table->meta().size);
+  REQUIRE(last);
+  full.tables.files.flip(full.table->path(), last->place.offset + last->place.size / 2);
+  Found found;
+  const Status status =
+      full.table->get(PointRead(full.items.back().key, 1, ReadMode::blocking), found);
+  REQUIRE(!status);
+  CHECK(status.error().code == ErrorCode::corruption);
+  CHECK(full.table->is_damaged());
+}
+
 TEST_CASE("reading everything once leaves the cache alone") {
   const auto format = each_table_format();
   Tables tables(small_blocks(100));

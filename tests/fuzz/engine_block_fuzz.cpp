@@ -4,7 +4,9 @@
 #include "engine/table/block_format.hpp"
 #include "engine/table/filter.hpp"
 #include "engine/table/table_index.hpp"
+#include "engine/value/value_format.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -22,10 +24,34 @@ bool in_order(const Block& block) {
   return true;
 }
 
+/// A search of the packed bytes is safe, and agrees with `ordered`, their whole block, if given.
+void search_packed(std::string_view bytes, const PointRead& read, const Block* ordered) {
+  const auto one = unpack_block(bytes, nullptr, &read);
+  ouro::check(one ? one->count() == 1 : ordered == nullptr);
+  if (!one) return;
+  const Entry found = one->entry(0);
+  if (found.kind == EntryKind::separated)
+    ouro::check(decode_value_pointer(found.value).has_value());
+  if (ordered == nullptr) return;
+  const std::size_t at = ordered->lower_bound(read.prefix, read.key, read.at_most);
+  const Entry expected = ordered->entry(std::min(at, ordered->count() - 1));
+  ouro::check(found.key == expected.key && found.sequence == expected.sequence &&
+              found.kind == expected.kind && found.value == expected.value);
+}
+
 void read_block(std::string_view bytes) {
   const auto block = unpack_block(bytes);
+  const bool ordered = block && in_order(*block);
+  const Block* const reference = ordered ? block.get() : nullptr;
+  for (const std::string_view key : {std::string_view(), bytes.substr(bytes.size() / 2, 12),
+                                     std::string_view("\xff\xff\xff\xff\xff\xff\xff\xff\xff")})
+    search_packed(bytes, {key, sequence_max, ReadMode::cached}, reference);
   if (!block) return;
-  const bool ordered = in_order(*block);
+  // Each search passes the whole block, so only some entries of a large one are tried.
+  for (std::size_t i = 0; i < block->count(); i += 1 + block->count() / 16) {
+    const Entry entry = block->entry(i);
+    search_packed(bytes, {entry.key, entry.sequence - i % 2, ReadMode::cached}, reference);
+  }
   BlockBuilder builder;
   for (std::size_t i = 0; i < block->count(); ++i) {
     const Entry entry = block->entry(i);

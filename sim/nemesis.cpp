@@ -3,6 +3,7 @@
 #include "base/hash.hpp"
 #include "sim/link_faults.hpp"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -33,7 +34,8 @@ std::string_view name(Trouble trouble) {
                                                               "region_cut",
                                                               "one_way_region_cut",
                                                               "long_region_cut",
-                                                              "narrow_link"};
+                                                              "narrow_link",
+                                                              "slow_minority"};
   return names[static_cast<std::size_t>(trouble)];
 }
 
@@ -49,7 +51,7 @@ Nemesis::Nemesis(Scheduler& scheduler, Network& network, Victims& victims,
       quality_(network.options().quality) {
   for (std::size_t i = 0; i < trouble_count; ++i) {
     const auto trouble = static_cast<Trouble>(i);
-    const bool needs_sites = trouble >= Trouble::region_cut && trouble != Trouble::narrow_link;
+    const bool needs_sites = trouble >= Trouble::region_cut && trouble <= Trouble::long_region_cut;
     if (needs_sites && sites().size() < 2) continue;
     const bool wanted = random_.one_in(2);
     if (wanted && !options_.never.contains(trouble)) enabled_.push_back(trouble);
@@ -148,6 +150,8 @@ void Nemesis::cause(Trouble trouble) {
       return region_cut(trouble);
     case Trouble::narrow_link:
       return narrow_link();
+    case Trouble::slow_minority:
+      return slow_minority();
   }
 }
 
@@ -292,6 +296,23 @@ void Nemesis::narrow_link() {
   }
   note(Trouble::narrow_link, "site " + std::to_string(site) + " at " + std::to_string(rate) +
                                  " bytes/s for " + std::to_string(time / 1ms) + " ms");
+}
+
+void Nemesis::slow_minority() {
+  if (nodes_.size() < 3 || scheduler_.now() < slow_until_) return;
+  const NodeId node = pick();
+  const Duration time = draw(options_.trouble_least, options_.trouble_most);
+  slow_until_ = scheduler_.now() + time;
+  note(Trouble::slow_minority, number(node) + " for " + std::to_string(time / 1ms) + " ms");
+  stutter(node, draw(100ms, 800ms));
+}
+
+void Nemesis::stutter(NodeId node, Duration pause) {
+  constexpr Duration running_time = 50ms;
+  const bool is_spared = std::ranges::find(nodes_, node) == nodes_.end();
+  if (is_spared || scheduler_.now() + pause > slow_until_) return;
+  if (Machine& machine = victims_.machine(node); machine.running()) machine.pause(pause);
+  after(pause + running_time, [this, node, pause] { stutter(node, pause); });
 }
 
 }  // namespace ouro::sim

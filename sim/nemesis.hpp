@@ -33,8 +33,10 @@ enum class Trouble : std::uint8_t {
   long_region_cut,     ///< One site is cut off from all others for a long time.
   /// The links of one site, or without sites of one node, are narrow. May overlap with a cut.
   narrow_link,
+  /// One of at least three nodes runs only for moments, so it is slow but stays up.
+  slow_minority,
 };
-constexpr std::size_t trouble_count = 16;
+constexpr std::size_t trouble_count = 17;
 std::string_view name(Trouble trouble);
 
 struct NemesisOptions {
@@ -103,6 +105,8 @@ class Nemesis {
   std::vector<Site> sites() const;
   void region_cut(Trouble trouble);
   void narrow_link();
+  void slow_minority();
+  void stutter(NodeId node, Duration pause);
   void note(Trouble trouble, const std::string& whom);
 
   Scheduler& scheduler_;
@@ -118,6 +122,7 @@ class Nemesis {
   Instant next_trouble_{};
   Instant link_broken_until_{};
   Instant region_cut_until_{};
+  Instant slow_until_{};
   std::set<NodeId> down_;
   std::vector<std::string> log_;
 };

@@ -21,6 +21,7 @@ kv_hot = {
     'coordinator/replicator.cpp',
     'coordinator/restored_values.cpp',
     'coordinator/typed_orders.cpp',
+    'coordinator/write_admission.cpp',
     'coordinator/write_dispatcher.cpp',
     'coordinator/write_parts.cpp',
     'coordinator/write_pipeline.cpp',

@@ -24,7 +24,6 @@ strong_hot = {
     'service/routing_service.cpp',
     'service/shard_client.cpp',
     'host/leader_calls.cpp',
-    'host/link_window.cpp',
     'host/shard_links.cpp',
   ),
   'strong_leader': files(

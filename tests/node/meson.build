@@ -104,6 +104,7 @@ suites += {'node': [
     'region_repair_test.cpp',
     'region_write_test.cpp',
     'narrow_link_test.cpp',
+    'eventual_link_test.cpp',
     'change_progress_test.cpp',
     'workers_test.cpp',
     'repair_scope_test.cpp',

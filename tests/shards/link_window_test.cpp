@@ -1,7 +1,7 @@
 // The window of a link, against a model of one queue, and the order of the flows that share it.
-#include "strong/host/link_window.hpp"
+#include "runtime/link_window.hpp"
 
-#include "strong/host/flow_queues.hpp"
+#include "runtime/flow_queues.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/throttle.hpp"
 #include "tests/support/catch.hpp"

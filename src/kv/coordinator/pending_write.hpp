@@ -95,7 +95,8 @@ struct PendingWrite {
   bool in_fallback_region = false;  ///< See fallback_region.hpp.
   /// A coordinator's clock was past the deadline, so it is forwarded without WriteOrder::not_after.
   bool clocks_differ = false;
-  bool may_have_missed = false;  ///< For Written::may_have_missed. Set only at the origin.
+  bool waited_for_links = false;  ///< WriteAdmission has held it back, and admitted it.
+  bool may_have_missed = false;   ///< For Written::may_have_missed. Set only at the origin.
 
   // Commit and replicate.
   Coordinated local;

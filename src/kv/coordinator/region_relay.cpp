@@ -71,7 +71,7 @@ std::span<const RelayedVote> RelayedBatch::votes(std::size_t place) const {
 }
 
 RegionRelay::RegionRelay(HintCollaborators with, Tracer& tracer)
-    : with_(with), replicator_(with, tracer, record_vote) {}
+    : with_(with), replicator_(with, tracer, nullptr, record_vote) {}
 
 std::shared_ptr<RelayedBatch> RegionRelay::begin(std::size_t size, Instant deadline) const {
   return std::make_shared<RelayedBatch>(with_.loop.clock(), size, deadline);

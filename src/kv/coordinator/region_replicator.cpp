@@ -61,9 +61,19 @@ Answer answer_of(RelayedVote&& vote, Duration time) {
 
 }  // namespace
 
+std::optional<NodeId> choose_relay(const Collaborators& with, const NodeList& replicas) {
+  std::optional<NodeId> doubtful;
+  for (const NodeId node : replicas) {
+    if (!with.responds(node)) continue;
+    if (!with.watch.silent(node) && !with.watch.slow(node)) return node;
+    if (!doubtful) doubtful = node;
+  }
+  return doubtful;
+}
+
 RegionReplicator::RegionReplicator(HintCollaborators with, Tracer& tracer,
-                                   Replicator::Listener listener)
-    : with_(with), tracer_(tracer), listener_(std::move(listener)) {}
+                                   WriteAdmission& admission, Replicator::Listener listener)
+    : with_(with), tracer_(tracer), admission_(admission), listener_(std::move(listener)) {}
 
 void RegionReplicator::add(const WritePtr& write) {
   // Decided first: an unreachable region may end the write at once.
@@ -88,23 +98,14 @@ void RegionReplicator::hedge(const WritePtr& write) {
 void RegionReplicator::queue(const WritePtr& write, RegionId region, bool awaited) {
   if (!awaited && queues_[region].is_paused(write->placed.arc))
     return with_.statistics.frames_not_relayed.add();
-  const std::optional<NodeId> relay = next_relay(*write, region);
+  NodeList untried;
+  for (const NodeId node : unanswered(*write, region))
+    if (std::ranges::count(write->relays, node, &RelayAttempt::relay) == 0) untried.push_back(node);
+  const std::optional<NodeId> relay = choose_relay(with_, untried);
   if (!relay) return give_up(write, region);
   write->relays.push_back({*relay, with_.loop.clock().now()});
   const std::size_t bytes = write->frame.meta.size() + write->frame.attachment_size();
   (awaited ? awaited_ : others_).add(write, to_integer(*relay), bytes);
-}
-
-/// Normally the region's first replica, so that the writes of an arc arrive in their order.
-std::optional<NodeId> RegionReplicator::next_relay(const PendingWrite& write, RegionId region) {
-  std::optional<NodeId> doubtful;
-  for (const NodeId node : unanswered(write, region)) {
-    if (std::ranges::count(write.relays, node, &RelayAttempt::relay) > 0) continue;
-    if (!with_.loop.peers().reachable(node) || with_.watch.mute(node)) continue;
-    if (!with_.watch.silent(node) && !with_.watch.slow(node)) return node;
-    if (!doubtful) doubtful = node;
-  }
-  return doubtful;
 }
 
 void RegionReplicator::give_up(const WritePtr& write, RegionId region) {
@@ -150,6 +151,7 @@ void RegionReplicator::send(Group group, bool awaited, const Nursery::Ticket& wo
   }
   with_.statistics.frames_relayed.add(group.writes.size());
   const Instant deadline = awaited ? group.deadline : with_.loop.clock().now() + relay_timeout;
+  const std::size_t writes = group.writes.size(), bytes = group.bytes;
   auto call = std::make_unique<GroupCall>(work, std::move(group), std::move(span), with_.watch,
                                           CallKind::other);
   with_.loop.peers().send(
@@ -158,6 +160,8 @@ void RegionReplicator::send(Group group, bool awaited, const Nursery::Ticket& wo
         queue.sent(sent->group.bytes);
         on_reply(*sent, awaited, reply);
       });
+  // The others wait for no window, and so would never leave room in it.
+  if (awaited) admission_.sent(relay, writes, bytes);
 }
 
 void RegionReplicator::on_reply(GroupCall& call, bool awaited, const Result<Message>& reply) {

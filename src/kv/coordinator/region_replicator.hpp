@@ -10,6 +10,10 @@
 
 namespace ouro::kv::writing {
 
+/// The best relay among replicas of one region. Normally the first, so that the writes of an arc
+/// arrive in their order.
+std::optional<NodeId> choose_relay(const Collaborators& with, const NodeList& replicas);
+
 /// Sends each write of one loop once to every other region, to a replica that acts as its
 /// RegionRelay. If that fails, or returns too few votes, the next replica is asked. No hints are
 /// kept for other regions: what does not reach one is fetched by its anti-entropy.
@@ -18,7 +22,8 @@ namespace ouro::kv::writing {
 /// final answer.
 class RegionReplicator {
  public:
-  RegionReplicator(HintCollaborators with, Tracer& tracer, Replicator::Listener listener);
+  RegionReplicator(HintCollaborators with, Tracer& tracer, WriteAdmission& admission,
+                   Replicator::Listener listener);
 
   /// Queues the write's encoded frame.
   void add(const WritePtr& write);
@@ -29,7 +34,6 @@ class RegionReplicator {
 
  private:
   void queue(const WritePtr& write, cluster::RegionId region, bool awaited);
-  std::optional<NodeId> next_relay(const PendingWrite& write, cluster::RegionId region);
   void give_up(const WritePtr& write, cluster::RegionId region);
   void send(Group group, bool awaited, const Nursery::Ticket& work);
   void on_reply(GroupCall& call, bool awaited, const Result<Message>& reply);
@@ -42,6 +46,7 @@ class RegionReplicator {
 
   HintCollaborators with_;
   Tracer& tracer_;
+  WriteAdmission& admission_;
   Replicator::Listener listener_;
   Grouper awaited_;  // by relay: writes that wait for its votes
   Grouper others_;

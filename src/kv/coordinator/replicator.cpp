@@ -51,11 +51,13 @@ void Replicator::send(Group group, const Nursery::Ticket& work) {
   with_.statistics.frames_sent.add(group.writes.size());
   with_.statistics.frame_messages.add();
   const Instant deadline = group.deadline;
+  const std::size_t writes = group.writes.size(), bytes = group.bytes;
   auto call = std::make_unique<GroupCall>(work, std::move(group), std::move(span), with_.watch,
                                           CallKind::apply);
   with_.loop.peers().send(
       replica, PeerLane::foreground, packer.take(), deadline,
       [this, sent = std::move(call)](const Result<Message>& reply) { on_reply(*sent, reply); });
+  if (admission_ != nullptr) admission_->sent(replica, writes, bytes);
 }
 
 void Replicator::on_reply(GroupCall& call, const Result<Message>& reply) {

@@ -4,6 +4,7 @@
 #include "base/function.hpp"
 #include "kv/coordinator/group_call.hpp"
 #include "kv/coordinator/pending_write.hpp"
+#include "kv/coordinator/write_admission.hpp"
 #include "kv/hints/hint_service.hpp"
 #include "runtime/tracer.hpp"
 
@@ -22,8 +23,9 @@ class Replicator {
  public:
   using Listener = UniqueFunction<void(const WritePtr&, const Answer&)>;
 
-  Replicator(HintCollaborators with, Tracer& tracer, Listener listener)
-      : with_(with), tracer_(tracer), listener_(std::move(listener)) {}
+  /// `admission` is told what is sent, unless it is null.
+  Replicator(HintCollaborators with, Tracer& tracer, WriteAdmission* admission, Listener listener)
+      : with_(with), tracer_(tracer), admission_(admission), listener_(std::move(listener)) {}
 
   /// Queues the write's encoded frame for these nodes of this node's region.
   void add(const WritePtr& write, const NodeList& replicas);
@@ -45,6 +47,7 @@ class Replicator {
 
   HintCollaborators with_;
   Tracer& tracer_;
+  WriteAdmission* admission_;
   Listener listener_;
   Grouper queued_;  // by replica
 };

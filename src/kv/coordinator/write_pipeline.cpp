@@ -158,15 +158,22 @@ WritePipeline::WritePipeline(HintCollaborators with, Tracer& tracer, ArcLoad& lo
       tracer_(tracer),
       load_(load),
       reads_(reads),
+      admission_(
+          with,
+          [this](const writing::PendingWrite& write) {
+            const Outcome<NodeList> nodes = candidates(write);
+            return nodes && !nodes->empty() ? std::optional(nodes->front()) : std::nullopt;
+          },
+          [this] { schedule_flush(); }),
       lookups_(with,
                [this](const WritePtr& write, writing::DigestLookup::Verdict verdict) {
                  on_verdict(write, verdict);
                }),
-      replicator_(with, tracer,
+      replicator_(with, tracer, &admission_,
                   [this](const WritePtr& write, const writing::Answer& answer) {
                     on_answer(write, answer);
                   }),
-      regions_(with, tracer,
+      regions_(with, tracer, admission_,
                [this](const WritePtr& write, const writing::Answer& answer) {
                  on_answer(write, answer);
                }),
@@ -277,13 +284,19 @@ void WritePipeline::flush() {
     if (work) forward(std::move(group), work);
   replicator_.flush(work);
   if (regions_.has_queued()) regions_.flush(work);
+  for (const WritePtr& write : admission_.update()) {
+    const WorkScope scope(write->work_class);
+    write->waited_for_links = true;
+    plan(write, false);
+  }
   flush_scheduled_ = false;
   if (!local_.empty() || !commits_.empty() || !forwards_.empty() || replicator_.has_queued() ||
       regions_.has_queued())
     schedule_flush();
 }
 
-// 1. Plan: check and place the write, and choose its coordinator, from one view.
+// 1. Plan: check and place the write, and choose its coordinator, from one view. A write that has
+// to wait for its links is planned again afterwards.
 
 void WritePipeline::plan(const WritePtr& write, bool first) {
   WriteOrder& order = write->order;
@@ -342,6 +355,8 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
   Outcome<NodeList> nodes = candidates(*write);
   if (demands->mark != MarkNeed::none && awaits_mark(write, nodes.has_value())) return;
   if (!nodes) return write->finish(nodes.error());
+  const bool needs_admission = !write->waited_for_links && !write->repeats && !nodes->empty();
+  if (needs_admission && !admission_.admit(write, nodes->front())) return;
   write->choice = writing::CoordinatorChoice(std::move(*nodes));
   if (!route(write)) stand_in_or_fail(write, quorum_not_met(0, demands->w, false));
 }
@@ -422,6 +437,9 @@ void WritePipeline::reroute(const WritePtr& write, const Failure& failure, bool 
   write->await_step();
   const bool has_choice = !write->from_peer && write->choice.current();
   if (!has_choice || !write->choice.advance(failure, delivered)) return fail(write, failure);
+  const std::optional<NodeId> next = write->choice.current();
+  if (next && writing::is_busy(failure) && !admission_.try_reserve(write, *next))
+    return fail(write, failure);
   if (!route(write)) stand_in_or_fail(write, failure);
 }
 
@@ -474,12 +492,16 @@ void WritePipeline::forward(writing::Group group, const Nursery::Ticket& work) {
     packer.add(std::move(request));
   }
   const NodeId coordinator = writing::node_of(group);
+  const std::size_t writes = group.writes.size();
+  Message message = packer.take();
+  const std::size_t bytes = message.meta.size() + message.attachment_size();
   const Instant deadline = group.deadline;
   auto call = std::make_unique<writing::GroupCall>(work, std::move(group), std::move(span),
                                                    with_.watch, CallKind::other);
   with_.loop.peers().send(
-      coordinator, PeerLane::foreground, packer.take(), deadline,
+      coordinator, PeerLane::foreground, std::move(message), deadline,
       [this, sent = std::move(call)](const Result<Message>& reply) { on_forwarded(*sent, reply); });
+  admission_.sent(coordinator, writes, bytes);
 }
 
 void WritePipeline::on_forwarded(writing::GroupCall& call, const Result<Message>& reply) {

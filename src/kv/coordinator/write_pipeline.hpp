@@ -7,6 +7,7 @@
 #include "kv/coordinator/read_path.hpp"
 #include "kv/coordinator/region_replicator.hpp"
 #include "kv/coordinator/replicator.hpp"
+#include "kv/coordinator/write_admission.hpp"
 #include "kv/flow/arc_load.hpp"
 #include "kv/hints/hint_service.hpp"
 #include "kv/journey.hpp"
@@ -29,9 +30,9 @@ struct WriteResult {
 /// the new epoch. A write without a context also replaces what its coordinator has missed: see
 /// Lookup.
 ///
-/// Every write passes the same stages: plan, route, prepare, commit, replicate and complete. Writes
-/// that reach a stage in the same turn of the loop pass it as a group, whether they belong to one
-/// request or to many; nothing waits for a group to fill. Borrows what it is given.
+/// Every write passes the same stages: plan, admit, route, prepare, commit, replicate and complete.
+/// Writes that reach a stage in the same turn of the loop pass it as a group, whether they belong
+/// to one request or to many; nothing waits for a group to fill. Borrows what it is given.
 class WritePipeline {
  public:
   /// Gets the results of a request's writes, in their order.
@@ -92,6 +93,7 @@ class WritePipeline {
   std::vector<WritePtr> local_;  // routed to this node, not prepared yet
   writing::Grouper forwards_;    // by coordinator
   writing::Grouper commits_;     // by home loop
+  writing::WriteAdmission admission_;
   writing::DigestLookup lookups_;
   writing::Replicator replicator_;
   writing::RegionReplicator regions_;

@@ -94,6 +94,13 @@ Duration PeerWatch::expected(NodeId peer) {
          (degraded_.contains(peer) ? degraded_time : Duration());
 }
 
+Duration PeerWatch::round_trip(NodeId peer) const {
+  if (liveness_ == nullptr) return {};
+  const std::shared_ptr<const cluster::LivenessView> view = liveness_->view();
+  const cluster::MemberLiveness* const member = view->find(peer);
+  return member != nullptr ? member->round_trip_median : Duration();
+}
+
 bool PeerWatch::is_stuck(NodeId peer, const cluster::Metadata& metadata) {
   refresh(clock_.now());
   if (!degraded_.contains(peer)) return false;

@@ -85,6 +85,8 @@ class PeerWatch {
 
   /// For how long to wait for a read before another is asked too.
   Duration patience(NodeId peer) { return records_[peer].patience(distance(peer)); }
+  /// The median round trip of the control loop's probes; zero if it is unknown.
+  Duration round_trip(NodeId peer) const;
   /// It is asked and answers nothing at all: nobody should depend on it alone.
   bool silent(NodeId peer) { return is_silent_for(peer, silence_max); }
   /// For so long that there is no use in asking on: what it should have is kept for it.

@@ -1,7 +1,7 @@
 // Gives requests to the leaders of shards, and holds writes back while their links are full.
 #pragma once
 
-#include "strong/host/flow_queues.hpp"
+#include "runtime/flow_queues.hpp"
 #include "strong/host/shard_links.hpp"
 
 #include <memory>

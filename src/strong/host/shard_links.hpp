@@ -1,8 +1,8 @@
 // Sends the Raft packets of one loop's shards, as fast as the link to each peer takes them.
 #pragma once
 
-#include "strong/host/flow_queues.hpp"
-#include "strong/host/link_window.hpp"
+#include "runtime/flow_queues.hpp"
+#include "runtime/link_window.hpp"
 #include "strong/host/replica_set.hpp"
 
 #include <functional>

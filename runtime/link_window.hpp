@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <deque>
 
-namespace ouro::strong {
+namespace ouro {
 
 /// The window is what the link delivers in two base round trips and `queueing_target`, like that of
 /// BBR (Cardwell et al. 2016). Peers acknowledge on receipt, so their disks do not affect it. Pure.
@@ -46,4 +46,4 @@ class LinkWindow {
   Instant front_since_{};  // when the oldest message in flight became the oldest
 };
 
-}  // namespace ouro::strong
+}  // namespace ouro

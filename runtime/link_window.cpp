@@ -1,10 +1,10 @@
-#include "strong/host/link_window.hpp"
+#include "runtime/link_window.hpp"
 
 #include "base/check.hpp"
 
 #include <algorithm>
 
-namespace ouro::strong {
+namespace ouro {
 namespace {
 
 /// The time of fewer bytes says little about the bandwidth.
@@ -64,4 +64,4 @@ void LinkWindow::probed(Duration round_trip) {
   base_ = std::min((7 * base_ + round_trip) / 8, base_round_trip_max);
 }
 
-}  // namespace ouro::strong
+}  // namespace ouro

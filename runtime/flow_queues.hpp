@@ -9,7 +9,7 @@
 #include <optional>
 #include <utility>
 
-namespace ouro::strong {
+namespace ouro {
 
 /// Unlike in FairQueue, costs are known in advance, as `Item::bytes`, and a flow can be blocked.
 /// Pure; its owner bounds it.
@@ -59,4 +59,4 @@ class FlowQueues {
   std::int64_t share_ = 0;  // what a flow that always waited would have used; new ones start here
 };
 
-}  // namespace ouro::strong
+}  // namespace ouro

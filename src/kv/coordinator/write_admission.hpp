@@ -1,0 +1,81 @@
+// Makes writes wait for room on the links to their quorum, before they get a dot.
+#pragma once
+
+#include "kv/coordinator/pending_write.hpp"
+#include "kv/hints/hint_service.hpp"
+#include "runtime/flow_queues.hpp"
+#include "runtime/link_window.hpp"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <tuple>
+#include <vector>
+
+namespace ouro::kv::writing {
+
+/// Keeps a LinkWindow for one loop's foreground lane to each peer. A write that is forwarded needs
+/// room towards its coordinator, and one that is coordinated here towards any quorum. Waiting
+/// writes belong to requests in progress, whose admission bounds them. For use on that loop only.
+class WriteAdmission {
+ public:
+  /// Returns the node that would coordinate the write now, or nothing if it would fail.
+  using Route = std::function<std::optional<NodeId>(const PendingWrite&)>;
+
+  /// `wake` must cause a call of update() soon.
+  WriteAdmission(Collaborators with, Route route, std::function<void()> wake);
+
+  /// Reserves room for the write if there is any, ahead of those that wait.
+  bool try_reserve(const WritePtr& write, NodeId coordinator);
+  /// False if the write has to wait. update() then returns it, or finishes it as overloaded.
+  bool admit(const WritePtr& write, NodeId coordinator);
+  /// Counts a message that was just sent on the foreground lane.
+  void sent(NodeId peer, std::size_t writes, std::size_t bytes);
+  /// Call when all queued messages have been sent. Returns the writes whose wait has ended.
+  std::vector<WritePtr> update();
+
+ private:
+  struct Bytes {
+    std::size_t small = 0, large = 0;  // by the size of the writes
+    std::size_t& of(bool is_large) { return is_large ? large : small; }
+  };
+  struct Link {
+    LinkWindow window;
+    Bytes reserved;  // admitted, not sent yet
+    Bytes unprobed;  // sent, not in the window yet
+    std::size_t small_in_flight = 0;
+  };
+  struct Reservation {
+    std::weak_ptr<PendingWrite> write;  // empty if it is forwarded, which takes no time
+    boost::container::small_vector<Link*, 4> links;
+    std::size_t bytes = 0;
+    Instant expires;
+  };
+  struct Waiting {
+    WritePtr write;
+    std::size_t bytes = 0;
+    Instant expires;
+  };
+  /// Writes that need the same links: coordinator, replicas, w, pw, scope, large, and tenant.
+  using Flow = std::tuple<NodeId, std::vector<NodeId>, std::size_t, std::size_t, cluster::Scope,
+                          bool, WorkClass>;
+
+  Link& link_to(NodeId peer);
+  bool is_full(NodeId peer, bool large) const;
+  bool has_room(const PendingWrite& write, NodeId coordinator) const;
+  void reserve(const WritePtr& write, NodeId coordinator);
+  void reject_expired(Instant now);
+
+  Collaborators with_;
+  Route route_;
+  std::function<void()> wake_;
+  std::map<NodeId, Link> links_;
+  std::vector<Reservation> reservations_;
+  FlowQueues<Flow, Waiting> waiting_;
+  Duration transit_{};  // the round trip of the latest probe
+  Instant next_poll_{};
+  std::unique_ptr<Timer> poll_timer_;
+  std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);  // for probes
+};
+
+}  // namespace ouro::kv::writing

@@ -78,6 +78,35 @@ Item stored_key(const KeySchema& schema, const JsonTree& item) {
   return key;
 }
 
+/// The inverse of the escapes of escaped_sortable().
+std::string unescaped(std::string_view escaped) {
+  std::string bytes;
+  for (std::size_t at = 0; at < escaped.size(); at += escaped[at] == '\0' ? 2 : 1)
+    bytes += escaped[at];
+  return bytes;
+}
+
+/// Of a key, or with `escaped` of a term without its terminator. The caller verifies the result by
+/// encoding it.
+Item attributes_in(const KeySchema& schema, std::string_view key, bool escaped) {
+  const std::size_t length_at = key.find(':') + 1, partition_at = key.find(':', length_at) + 1;
+  if (partition_at == 0) return {};
+  const auto length =
+      parse_integer<std::size_t>(key.substr(length_at, partition_at - length_at - 1));
+  if (!length || *length >= key.size() - partition_at) return {};
+  Item item;
+  const auto add = [&item](const KeyAttribute& attribute, std::string_view text) {
+    const Type type = type_of(attribute);
+    std::optional<std::string> bytes =
+        type == Type::number ? number_from_sortable(text) : std::string(text);
+    if (bytes) assign(item, attribute.name, Value(type, *std::move(bytes)));
+  };
+  add(schema.partition, key.substr(partition_at, *length));
+  const std::string_view sort = key.substr(partition_at + *length + 1);
+  if (schema.sort) add(*schema.sort, escaped ? unescaped(sort) : std::string(sort));
+  return item;
+}
+
 KeySpan span_of(const std::string& prefix, const KeyCondition& condition, bool in_index) {
   const auto first = [&](const Value& sort) {
     return prefix + (in_index ? escaped_sortable(sort) : sortable(sort));
@@ -165,20 +194,7 @@ Result<std::string> key_of_item(std::string_view table, const KeySchema& schema,
 
 std::optional<Item> decode_key(std::string_view table, const KeySchema& schema,
                                std::string_view key) {
-  const std::size_t length_at = key.find(':') + 1, partition_at = key.find(':', length_at) + 1;
-  if (partition_at == 0) return std::nullopt;
-  const auto length =
-      parse_integer<std::size_t>(key.substr(length_at, partition_at - length_at - 1));
-  if (!length || *length >= key.size() - partition_at) return std::nullopt;
-  Item item;
-  const auto add = [&item](const KeyAttribute& attribute, std::string_view text) {
-    const Type type = type_of(attribute);
-    std::optional<std::string> bytes =
-        type == Type::number ? number_from_sortable(text) : std::string(text);
-    if (bytes) assign(item, attribute.name, Value(type, *std::move(bytes)));
-  };
-  add(schema.partition, key.substr(partition_at, *length));
-  if (schema.sort) add(*schema.sort, key.substr(partition_at + *length + 1));
+  Item item = attributes_in(schema, key, false);
   const Result<std::string> encoded = encode_key(table, schema, item);
   if (!encoded || *encoded != key) return std::nullopt;
   return item;
@@ -205,6 +221,13 @@ std::optional<std::string> index_term(const KeySchema& index, const Item& item) 
 
 std::optional<std::string> index_term(const KeySchema& index, const JsonTree& item) {
   return index_term(index, stored_key(index, item));
+}
+
+std::optional<Item> decode_term(const KeySchema& index, std::string_view term) {
+  if (!term.ends_with(term_terminator)) return std::nullopt;
+  Item item = attributes_in(index, term.substr(0, term.size() - term_terminator.size()), true);
+  if (index_term(index, item) != term) return std::nullopt;
+  return item;
 }
 
 Status check_index_key(std::string_view index_name, const KeySchema& index, const Item& item) {

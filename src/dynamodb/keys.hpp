@@ -50,6 +50,8 @@ Status check_key_value(const KeySchema& schema, std::string_view attribute, cons
 /// A tree is a parsed stored item.
 std::optional<std::string> index_term(const KeySchema& index, const Item& item);
 std::optional<std::string> index_term(const KeySchema& index, const JsonTree& item);
+/// The inverse of index_term(). Nothing if `term` is not one of the index's.
+std::optional<Item> decode_term(const KeySchema& index, std::string_view term);
 /// Rejects a key attribute of an index that is empty, too long or of another type.
 Status check_index_key(std::string_view index_name, const KeySchema& index, const Item& item);
 Status check_index_key(std::string_view index_name, const KeySchema& index, const JsonTree& item);

@@ -38,6 +38,8 @@ struct IndexScan {
   std::size_t bytes_max = listing_bytes_max;  ///< As in List.
   /// If not empty, the items of a table may lack all other attributes.
   std::vector<std::string> attributes{};
+  /// If false, a shard may return an item without reading it: with only its key and its position.
+  bool values = true;
 };
 
 struct IndexListing {
@@ -45,6 +47,7 @@ struct IndexListing {
   std::vector<Listed> items{};
   bool more = false;
   std::string next{};  ///< If `more`: the `start` of the next page or, in reverse, its `end`.
+  std::vector<std::string> positions{};  ///< Of the items, without IndexScan::values.
 };
 
 /// Reserves, for about a second, the first `count` candidates of an update that are not reserved.

@@ -202,7 +202,7 @@ TEST_CASE("a shard reads a page in groups, and ends it after one if it is late",
   }
 }
 
-TEST_CASE("a late fetch shortens a page, except for a table or a node of 0.6.0", "[pages]") {
+TEST_CASE("a late fetch shortens a page, except for a node of 0.6.0", "[pages]") {
   IndexedBucket bucket(2);
   fill(bucket, 100, 300);
   const auto read_late = [&bucket](const PageCall& call, bool by_release = false) {
@@ -229,7 +229,7 @@ TEST_CASE("a late fetch shortens a page, except for a table or a node of 0.6.0",
       CHECK(page.items[at].value.bytes.view() == document(reverse ? 99 - at : at, 300));
     CHECK(page.next == (reverse ? key_of(99 - count) + '\0' : key_of(count)));
   }
-  CHECK(read_late({.values = true, .tables = {1}}).items.size() == 100);
+  CHECK(read_late({.values = true, .tables = {1}}).more);
   CHECK(read_late({.values = true}, true).items.size() == 100);
 }
 

@@ -6,6 +6,7 @@
 #include "dynamodb/keys.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,6 +38,20 @@ inline dynamodb::Item index_entry(const cluster::TableDefinition& table,
     return !is_projected(table, index, attribute.name);
   });
   return item;
+}
+
+/// The entry of a keys-only index at `position`, which ends with the item's `key`. Nothing if they
+/// are malformed.
+inline std::optional<dynamodb::Item> entry_at(const cluster::TableDefinition& table,
+                                              const cluster::TableIndex& index,
+                                              std::string_view position, std::string_view key) {
+  if (!position.ends_with(key)) return std::nullopt;
+  position.remove_suffix(key.size());
+  std::optional<dynamodb::Item> entry = dynamodb::decode_key(table.name, table.key, key);
+  const std::optional<dynamodb::Item> index_key = dynamodb::decode_term(index.key, position);
+  if (!entry || !index_key) return std::nullopt;
+  dynamodb::copy_key_attributes(index.key, *index_key, *entry);
+  return entry;
 }
 
 }  // namespace ouro::api::ddb

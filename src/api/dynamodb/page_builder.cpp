@@ -44,6 +44,10 @@ bool PageBuilder::add(std::string_view stored, std::size_t whole_size) {
   stored_size_ += std::max(stored.size(), whole_size);
   if (examined_ < request_.limit && size_ < page_size_max && stored_size_ < page_stored_size_max)
     return true;
+  return end_after(stored);
+}
+
+bool PageBuilder::end_after(std::string_view stored) {
   if (const auto last = dynamodb::from_stored(stored)) last_key_ = position_key(plan_, *last);
   return full();
 }

@@ -29,6 +29,8 @@ class PageBuilder {
   /// Examines the next item. False if `stored` is not an item. The page must not be full.
   /// `whole_size`: of the stored item, if `stored` is only its projection.
   [[nodiscard]] bool add(std::string_view stored, std::size_t whole_size = 0);
+  /// Makes the page full. `stored` is the item that was added last. False if it is not an item.
+  [[nodiscard]] bool end_after(std::string_view stored);
   /// The body. A page that is not full is the last.
   std::string finish() &&;
 

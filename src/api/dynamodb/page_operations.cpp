@@ -1,4 +1,4 @@
-// Runs Query and Scan: repeats the bucket's short pages until the response is full.
+// Runs Query and Scan: repeats the bucket's short pages until the response is full or late.
 #include "api/dynamodb/data_operations.hpp"
 #include "api/dynamodb/decode_and_serve.hpp"
 #include "api/dynamodb/index_projection.hpp"
@@ -8,7 +8,9 @@
 #include "api/http/reservation.hpp"
 #include "api/strong/strong_call.hpp"
 #include "api/usage/account.hpp"
+#include "dynamodb/stored.hpp"
 #include "runtime/coroutine.hpp"
+#include "strong/late_page.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -22,11 +24,16 @@ namespace {
 
 /// What one list of the bucket returns.
 constexpr std::size_t listed_items_max = 1000;
+/// What a list is asked for at least, if the page has room.
+constexpr std::size_t listed_items_min = 64;
+
+strong::Failure corrupt_listing() {
+  return {strong::FailureCode::storage, corrupt_item().problem.detail};
+}
 
 strong::Outcome<void> add_listed(const std::vector<strong::Listed>& items, PageBuilder& page) {
   for (const strong::Listed& item : items)
-    if (!page.full() && !page.add(item.value.bytes, item.size))
-      return strong::Failure{strong::FailureCode::storage, corrupt_item().problem.detail};
+    if (!page.full() && !page.add(item.value.bytes, item.size)) return corrupt_listing();
   return {};
 }
 
@@ -40,16 +47,34 @@ class ReservedPage : public PageBuilder {
         memory_(memory),
         filters_(request.expressions.filter.has_value()) {}
 
+  /// A slow shard cuts its list short, and would only outline the rest again and again.
+  std::size_t next_limit() const { return std::min(wanted(), limit_); }
+
   Task<strong::Outcome<void>> add_all(const std::vector<strong::Listed>& items) {
+    limit_ = items.size() < next_limit() ? std::max(2 * items.size(), listed_items_min)
+                                         : listed_items_max;
     std::size_t bytes = 0;
     for (const strong::Listed& item : items) bytes += item.value.bytes.size();
     memory_.hold(bytes);
-    if (!filters_ || !needs_lane(bytes)) co_return add_listed(items, *this);
     strong::Outcome<void> added;
-    const auto work = [&] { added = add_listed(items, *this); };
+    const auto work = [&] {
+      added = add_listed(items, *this);
+      if (!items.empty()) last_ = items.back().value.bytes;
+    };
+    if (!filters_ || !needs_lane(bytes)) {
+      work();
+      co_return added;
+    }
     const std::optional<ApiError> late = co_await run_on_lane(call_, work);
     if (late) added = strong::Failure{strong::FailureCode::overloaded, late->problem.detail};
     co_return added;
+  }
+
+  /// Ends the page with what it has, instead of failing, if the failure only says that it is late.
+  strong::Outcome<void> end_early(const strong::Failure& failure) {
+    if (!strong::ends_page_early(failure, examined())) return failure;
+    if (!full() && !end_after(last_)) return corrupt_listing();
+    return {};
   }
 
   std::string body() && {
@@ -62,12 +87,26 @@ class ReservedPage : public PageBuilder {
   const Call& call_;
   Reservation& memory_;
   const bool filters_;
+  std::size_t limit_ = listed_items_max;
+  SharedBytes last_;  // the last item of the lists that were added
 };
+
+/// Gives the items that a shard has not read the values that their positions show.
+strong::Outcome<void> restore_entries(const PagePlan& plan, strong::IndexListing& listing) {
+  for (std::size_t at = 0; at < listing.positions.size(); ++at) {
+    strong::Listed& item = listing.items[at];
+    if (!item.value.bytes.empty()) continue;
+    const auto entry = entry_at(*plan.table, *plan.index, listing.positions[at], item.key);
+    if (!entry) return corrupt_listing();
+    item.value.bytes = SharedBytes(dynamodb::to_stored(*entry));
+  }
+  return {};
+}
 
 Task<strong::Outcome<void>> read_table(strong::Service& service, strong::Target target,
                                        strong::List list, ReservedPage& page) {
   while (true) {
-    list.limit = page.wanted();
+    list.limit = page.next_limit();
     list.bytes_max = page.wanted_bytes();
     strong::Outcome<strong::Listing> listing = co_await service.list(target, list);
     if (!listing) co_return listing.error();
@@ -78,12 +117,14 @@ Task<strong::Outcome<void>> read_table(strong::Service& service, strong::Target 
 }
 
 Task<strong::Outcome<void>> read_index(strong::Service& service, strong::Target target,
-                                       strong::IndexScan scan, ReservedPage& page) {
+                                       const PagePlan& plan, strong::IndexScan scan,
+                                       ReservedPage& page) {
   while (true) {
-    scan.limit = page.wanted();
+    scan.limit = page.next_limit();
     scan.bytes_max = page.wanted_bytes();
     strong::Outcome<strong::IndexListing> listing = co_await service.scan_index(target, scan);
     if (!listing) co_return listing.error();
+    if (const auto restored = restore_entries(plan, *listing); !restored) co_return restored;
     const strong::Outcome<void> added = co_await page.add_all(listing->items);
     if (!added || page.full() || !listing->more) co_return added;
     (scan.reverse ? scan.end : scan.start) = std::move(listing->next);
@@ -99,7 +140,8 @@ Task<strong::Outcome<void>> fill_page(const Context& context, const PagePlan& pl
     strong::IndexScan scan{plan.index->id, plan.key_prefix, plan.span.start, plan.span.end,
                            reverse};
     if (!plan.fetches) scan.attributes = projected_attributes(*plan.table, *plan.index);
-    return read_index(service, std::move(target), std::move(scan), page);
+    scan.values = plan.fetches || plan.index->projection != cluster::ProjectionType::keys_only;
+    return read_index(service, std::move(target), plan, std::move(scan), page);
   }
   return read_table(service, std::move(target),
                     {.prefix = plan.key_prefix,
@@ -156,7 +198,8 @@ Task<Expected<std::string>> serve_page(const Context& context, Expected<PageRequ
     ReservedPage page(context.call, *request, *plan, memory);
     if (plan->span.start >= plan->span.end) co_return std::move(page).body();
     const OperationTimer timer(context.call, context.call.request.received);
-    const strong::Outcome<void> read = co_await fill_page(context, *plan, request->reverse, page);
+    strong::Outcome<void> read = co_await fill_page(context, *plan, request->reverse, page);
+    if (!read) read = page.end_early(read.error());
     timer.record(kv::Operation::scan, context.call.name, operation_status(read));
     profile_page(context.call, *request, page.examined());
     if (read) co_return std::move(page).body();

@@ -15,6 +15,11 @@ constexpr std::size_t outlined_value_size_max = 256;
 /// The PageCall::items_max of a fetch that may end early. Release 0.6.0 sends 0 or 2.
 constexpr std::uint32_t partial_fetch = 1;
 
+/// Whether the call is an IndexScan without IndexScan::values.
+inline bool lists_positions(const PageCall& call) {
+  return call.index && call.index->query.empty() && !call.values;
+}
+
 /// The items to ask of a shard that is expected to have `mean` of a page's. Hashing gives that
 /// number a Poisson distribution, so this adds three standard deviations, and one item that shows
 /// where the shard's part ends.

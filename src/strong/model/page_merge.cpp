@@ -72,8 +72,10 @@ MergedPage PageMerge::finish() && {
     next = kv::end_before(std::string(entries_[*chosen_].position), order_.call.reverse);
   MergedPage merged{{.more = next.has_value(), .next = next.value_or("")}, examined_};
   merged.listing.items.reserve(*chosen_);
-  for (std::size_t at = 0; at < *chosen_; ++at)
+  for (std::size_t at = 0; at < *chosen_; ++at) {
+    if (lists_positions(order_.call)) merged.listing.positions.emplace_back(entries_[at].position);
     merged.listing.items.push_back(std::move(*entries_[at].item));
+  }
   return merged;
 }
 
@@ -162,9 +164,7 @@ std::vector<PageMerge::Ask> PageMerge::fetches() {
     if (streams_[place].fetching.empty()) continue;
     PageCall& call = round.emplace_back(ask(place, PageStep::fetch)).call;
     call.range = {};
-    // The page of a table is filled in any case, so a short fetch would only add rounds.
-    const bool of_table = call.index ? call.index->query.empty() : !call.tables.empty();
-    call.items_max = of_table ? 0 : partial_fetch;
+    call.items_max = partial_fetch;
     if (call.index) call.index = IndexRange{.query = call.index->query};
     for (const Listed* const item : streams_[place].fetching) call.keys.push_back(item->key);
   }

@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 #include "runtime/coroutine.hpp"
+#include "strong/late_page.hpp"
 #include "strong/model/index/index_census.hpp"
 #include "strong/model/index/index_rows.hpp"
 #include "strong/model/index/json_schema.hpp"
@@ -93,8 +94,7 @@ class QueryRun {
         merged = *std::move(owned);
       else
         merged = co_await gather_page(client_, route_, page_read());
-      // The rounds before an overloaded one make a short page.
-      if (!merged && merged.error().code == FailureCode::overloaded && page_.examined > 0) break;
+      if (!merged && ends_page_early(merged.error(), page_.examined)) break;
       if (auto failure = take(std::move(merged))) co_return *failure;
     } while (more_ && keys_.limit > 0 && bytes_ < kv::query_page_bytes_max &&
              client_.clock().now() < enough);
@@ -220,7 +220,7 @@ Task<Outcome<IndexListing>> scan_index_rows(ShardClient& client, Target target, 
   const Cursor unpinned;
   route->restoring = target.restoring;
   PageCall call{.range = range_of(keys),
-                .values = true,
+                .values = scan.values,
                 .reverse = scan.reverse,
                 .index = IndexRange{scan.index, std::move(scan.start), std::move(scan.end)},
                 .attributes = std::move(scan.attributes)};

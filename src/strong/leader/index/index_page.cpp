@@ -267,7 +267,7 @@ class IndexWalk {
 
   /// `body`: what to read of the row's key, if anything.
   void enqueue(ParsedIndexRow row, std::optional<ByteSlice> body) {
-    if (body) keys_.add(row_key(RowKind::key, row.key()), *body);
+    if (body && !rows_suffice_) keys_.add(row_key(RowKind::key, row.key()), *body);
     ahead_.emplace_back(std::move(row), body.has_value());
     // As many as would fill the page, and more once keys have failed to match.
     const std::size_t wanted =
@@ -288,8 +288,9 @@ class IndexWalk {
 
   void examine(const ParsedIndexRow& at) {
     if (is_listed_elsewhere(at)) return keys_.skip();
-    KeyRow row = read_key(at.key());
     ++found_.examined;
+    if (rows_suffice_) return filler_.add(at.key(), {}, 0, at.entry.position);
+    KeyRow row = read_key(at.key());
     const std::size_t size = row.value_size();
     const bool unread = row.value.size() < size;
     if (row.etag == 0 || (!unread && !is_listed_at(at, row))) return;
@@ -311,6 +312,9 @@ class IndexWalk {
   }
 
   const Parts with_;
+  // The items of a table have no lease or TTL of the bucket, so each row stands for a live item.
+  const bool rows_suffice_ = lists_positions(with_.request) && with_.state.recovered_era == 0 &&
+                             with_.state.index->spec.kind == IndexSpec::Kind::table;
   kv::PositionRange bounds_;  // what is left
   kv::RecordFetcher<const Rows> keys_{with_.rows, {.snapshot = with_.source.snapshot.get()}};
   std::vector<std::pair<ParsedIndexRow, bool>>

@@ -32,6 +32,7 @@ struct Resources {
   std::uint64_t memory_bound = 0;            ///< The planned maximum of `resident`.
   std::uint64_t request_bodies = 0;          ///< Reserved for large request bodies.
   std::uint64_t request_bodies_waiting = 0;  ///< Number of requests that wait for that memory.
+  std::uint64_t heap_allocated = 0;
   std::uint64_t log_lines_dropped = 0;
   std::uint64_t syncs = 0;    ///< Number of file syncs since the start.
   std::uint64_t sync_us = 0;  ///< Their total time.

@@ -36,6 +36,12 @@ class HugePageAllocator final : public SysAllocator {
 
 }  // namespace
 
+std::size_t heap_allocated_bytes() {
+  std::size_t bytes = 0;
+  MallocExtension::instance()->GetNumericProperty("generic.current_allocated_bytes", &bytes);
+  return bytes;
+}
+
 void use_huge_pages_for_heap() {
   MallocExtension& heap = *MallocExtension::instance();
   SysAllocator* const system = heap.GetSystemAllocator();
@@ -47,6 +53,7 @@ void use_huge_pages_for_heap() {
 
 #else
 
+std::size_t ouro::server::heap_allocated_bytes() { return 0; }
 void ouro::server::use_huge_pages_for_heap() {}
 
 #endif

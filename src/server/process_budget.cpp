@@ -4,6 +4,7 @@
 #include "net/disk/posix_file.hpp"
 #include "net/os/file_limit.hpp"
 #include "net/os/process_resources.hpp"
+#include "server/heap.hpp"
 #include "server/log.hpp"
 
 #include <spdlog/spdlog.h>
@@ -118,6 +119,7 @@ Resources ProcessBudget::resources() const {
   found.memory_bound = memory_.process;
   found.request_bodies = bodies_.used();
   found.request_bodies_waiting = bodies_.waiting();
+  found.heap_allocated = heap_allocated_bytes();
   found.log_lines_dropped = log_lines_dropped();
   return found;
 }

@@ -157,6 +157,8 @@ void write_process(Exposition& out, const Vitals& vitals) {
   out.sample(number(has.disk_total));
   out.gauge("ouro_memory_budget_bytes", "Memory budget of the storage engine.");
   out.sample(number(vitals.memory_budget));
+  out.gauge("ouro_heap_allocated_bytes", "Heap memory in use; 0 in a build without tcmalloc.");
+  out.sample(number(has.heap_allocated));
   out.gauge("ouro_memory_bound_bytes", "Bound on the resident memory of the process.");
   out.sample(number(has.memory_bound));
   out.gauge("ouro_http_body_bytes", "Memory reserved for large request bodies.");

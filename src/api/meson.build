@@ -61,6 +61,7 @@ api_hot = {
     'http/cluster_check.cpp',
     'http/read_only.cpp',
     'http/request_body.cpp',
+    'http/request_cost.cpp',
     'http/request_recorder.cpp',
     'http/reservation.cpp',
     'http/respond.cpp',

@@ -28,6 +28,7 @@ kv_hot = {
     'coordinator/write_terms.cpp',
   ),
   'kv_model': files(
+    'flow/admission_controller.cpp',
     'flow/arc_load.cpp',
     'flow/epochs.cpp',
     'flow/governor.cpp',

@@ -31,7 +31,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Duration second = 1s, minute = 60s;
-constexpr Duration queue_tick = kv::Door::interval / 4;
+constexpr Duration queue_tick = kv::AdmissionController::tick_interval;
 constexpr std::size_t hot_keys_shown = 50;
 
 Task<void> add_slow_requests(const LoopServices& services,
@@ -156,8 +156,8 @@ LoopServices::LoopServices(Loop& on, std::size_t at, Parts parts)
       nursery(on.executor(), on.clock()),
       documents({parts.time.local_loop(at), parts.metadata, parts.self.node, nursery}),
       watch(on.clock(), &parts.liveness),
-      door(statistics.refusals[kv::Refusal::slow]),
-      meter(*parts.usage, on.queue(), door, on.clock()),
+      admission(statistics.refusals[kv::Refusal::slow], {.memory = parts.parsed_bytes}),
+      meter(*parts.usage, on.queue(), admission, on.clock()),
       parts_(parts),
       heartbeat_("heartbeat", on, std::bind_front(&LoopServices::beat, this), second),
       arc_upkeep_("arc_upkeep", on, std::bind_front(&LoopServices::keep_arcs, this), second),
@@ -301,7 +301,7 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
   http->set_gate(gate.get(), parts_.cors);
   http->set_slow(parts_.slow_request);
   http->set_query_plus(parts_.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
-  guard = std::make_unique<api::Guard>(*http, door, loop.clock(), &http->unsent(), &meter);
+  guard = std::make_unique<api::Guard>(*http, admission, loop.clock(), &http->unsent(), &meter);
   guard->close_failures_while([this, &observatory] { return !is_routable(observatory); });
 }
 
@@ -492,7 +492,7 @@ Task<WorkerStep> LoopServices::keep_arcs() {
 Task<WorkerStep> LoopServices::watch_queue() {
   const Instant now = loop.clock().now();
   const Duration late = now - (queue_watched_ + queue_tick);
-  door.turn(now, late + loop.queue().take_longest_wait());
+  admission.tick(now, late + loop.queue().take_longest_wait());
   meter.tick(now);
   gate->sweep();
   outages->poll();

@@ -101,6 +101,7 @@ class LoopServices {
     const api::CorsPolicy* cors = nullptr;
     const kv::ValueThrottle* value_throttle = nullptr;
     std::size_t unsent_bytes = api::Handler::unsent_max;
+    std::size_t parsed_bytes = kv::AdmissionController::Limits().memory;
     security::AccessControl* access = nullptr;  ///< Not null.
     StrongLoops* strong = nullptr;              ///< Not null.
     api::NodeUsage* usage = nullptr;            ///< Not null.
@@ -164,7 +165,7 @@ class LoopServices {
   api::NodeDocuments documents;
   kv::PeerWatch watch;
   kv::HedgeBudget hedges;
-  kv::Door door;
+  kv::AdmissionController admission;
   api::Meter meter;
   std::unique_ptr<kv::Store> store;
   std::unique_ptr<kv::ManyKeys> many;

@@ -22,6 +22,9 @@ MemoryPlan plan_memory(std::size_t engine_bytes, std::size_t loops) {
   plan.commits = large_commits;
   plan.reads = plan.request_bodies / 2;
   plan.responses_per_loop = std::clamp(engine_bytes / 4 / loops, 32 * mebibyte, 256 * mebibyte);
+  // Small values take more memory parsed than in their other forms, so this is a copy of the
+  // bodies.
+  plan.parsed_per_loop = std::max(plan.request_bodies / loops, 4 * mebibyte);
   // All admitted bodies may be bound for one peer.
   plan.peer_queue = std::max(plan.request_bodies / 2 * 3, 64 * mebibyte);
   // A body exists up to three times: as received, in a log frame, and as received from a peer.

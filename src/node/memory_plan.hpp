@@ -12,6 +12,7 @@ struct MemoryPlan {
   std::size_t commits = 0;         ///< Large writes in the engine's commit queue, in total.
   std::size_t reads = 0;  ///< Large values held by reads that wait for other replicas, in total.
   std::size_t responses_per_loop = 0;  ///< Large responses that clients have not read yet.
+  std::size_t parsed_per_loop = 0;     ///< The parsed operations of requests in progress.
   std::size_t peer_queue = 0;          ///< Unsent messages on one connection to a peer.
   /// The bound on resident memory, without the allowances per connection, per stalled peer and for
   /// the engine's working buffers on values over 512 KiB (docs/operating/resources.md).

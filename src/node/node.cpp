@@ -367,6 +367,7 @@ class Node::Impl {
                                     config_.cors,
                                     &value_throttle_,
                                     memory_.responses_per_loop,
+                                    memory_.parsed_per_loop,
                                     &access_->control(),
                                     &strong_->loops(),
                                     &usage_};

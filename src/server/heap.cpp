@@ -49,11 +49,22 @@ void use_huge_pages_for_heap() {
   if (system != nullptr) heap.SetSystemAllocator(new HugePageAllocator(*system));
 }
 
+void HeapTrimmer::tick() {
+  constexpr std::size_t kept = std::size_t{32} << 20, step = std::size_t{32} << 20;
+  constexpr std::size_t idle_ticks_min = 20;
+  MallocExtension& heap = *MallocExtension::instance();
+  std::size_t free = 0;
+  if (!heap.GetNumericProperty("tcmalloc.pageheap_free_bytes", &free)) return;
+  idle_ticks_ = free > kept ? idle_ticks_ + 1 : 0;
+  if (idle_ticks_ >= idle_ticks_min) heap.ReleaseToSystem(std::min(free - kept, step));
+}
+
 }  // namespace ouro::server
 
 #else
 
 std::size_t ouro::server::heap_allocated_bytes() { return 0; }
 void ouro::server::use_huge_pages_for_heap() {}
+void ouro::server::HeapTrimmer::tick() {}
 
 #endif

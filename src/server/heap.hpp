@@ -13,4 +13,15 @@ std::size_t heap_allocated_bytes();
 /// Does nothing in a build without tcmalloc. Call it once, before other threads start.
 void use_huge_pages_for_heap();
 
+/// Returns the heap's free memory to the system once it has gone unused for two seconds. It keeps
+/// 32 MiB. Does nothing in a build without tcmalloc. For one thread.
+class HeapTrimmer {
+ public:
+  /// Call it ten times a second. Each call returns little, because other threads may have to wait.
+  void tick();
+
+ private:
+  std::size_t idle_ticks_ = 0;
+};
+
 }  // namespace ouro::server

@@ -209,7 +209,8 @@ class Run {
       announce();
     }
     up_ = true;
-    while (!ending_) {
+    for (HeapTrimmer heap; !ending_;) {
+      heap.tick();
       co_await news_.look(node_.administration());
       co_await sleep_until(world_.loop(0).clock(), world_.loop(0).clock().now() + between_news);
     }

@@ -6,6 +6,7 @@
 #include "api/http/meter.hpp"
 #include "api/http/request_recorder.hpp"
 #include "api/monitoring/vitals/observatory.hpp"
+#include "kv/flow/admission_controller.hpp"
 #include "kv/flow/hot_keys.hpp"
 #include "kv/flow/slow_requests.hpp"
 #include "runtime/coroutine.hpp"
@@ -152,7 +153,7 @@ struct OwnFakes {
 /// Asks one handler, on a clock that is invented.
 struct Bench {
   Bench() = default;
-  explicit Bench(kv::Door::Limits limits) : door(refused, limits) {}
+  explicit Bench(kv::AdmissionController::Limits limits) : admission(refused, limits) {}
 
   sim::Scheduler scheduler{1};
   sim::Life life = scheduler.new_life();
@@ -191,10 +192,10 @@ struct Bench {
   kv::SlowRequests slow_requests;
   RequestRecorder recorder{clock, statistics, hot_keys, slow_requests};
   Counter refused;
-  kv::Door door{refused};
+  kv::AdmissionController admission{refused, {}};
   NodeUsage usage;
   LoopQueue queue{scheduler.executor(life), clock};
-  Meter meter{usage, queue, door, clock};
+  Meter meter{usage, queue, admission, clock};
   Handler handler{services()};
 
   Services services(OwnFakes own = {}) {

@@ -1,9 +1,11 @@
 #include "api/http/guard.hpp"
 
+#include "api/http/request_cost.hpp"
+#include "api/http/router.hpp"
 #include "tests/api/bench.hpp"
 
 #include <deque>
-#include <optional>
+#include <string>
 #include <utility>
 
 namespace guard_test {
@@ -15,15 +17,18 @@ namespace {
 
 /// A node with room for as many requests as a test says.
 struct Guarded : Bench {
-  explicit Guarded(std::size_t room) : Bench(kv::Door::Limits{.requests = room}) {}
+  explicit Guarded(std::size_t room)
+      : Bench(kv::AdmissionController::Limits{.window_min = room, .window_max = room}) {}
 
-  auto begin(std::string_view target) {
+  auto begin(std::string_view target, bool hung_up = false) {
     requests.emplace_back().head.method = HttpMethod::get;
     requests.back().head.target = target;
+    requests.back().received = clock.now();
+    requests.back().has_hung_up = [hung_up] { return hung_up; };
     return sim::start(scheduler, life, guard.answer(requests.back()));
   }
 
-  Guard guard{handler, door, clock};
+  Guard guard{handler, admission, clock};
   std::deque<HttpRequest> requests;
 };
 
@@ -31,7 +36,7 @@ TEST_CASE("where too many requests wait clients are told so, and operators still
   Guarded node(0);
   const auto turned_away = node.begin("/v1/kv/b/k");
   const auto operators = node.begin("/v1/ring");
-  node.scheduler.run_for(1s);
+  node.scheduler.run_for(5s);
   REQUIRE(turned_away->has_value());
   CHECK((**turned_away).status == 503);
   CHECK_FALSE((**turned_away).close);
@@ -46,7 +51,7 @@ TEST_CASE("a read waits for other clients to take their responses, until its tim
   constexpr std::size_t large = Unsent::small + 1;
   Guarded node(100);
   Handler narrow(node.services(), large);
-  Guard guard(narrow, node.door, node.clock, &narrow.unsent());
+  Guard guard(narrow, node.admission, node.clock, &narrow.unsent());
   node.coordinator.found->values = {
       {SharedBytes(std::string(large, 'x')), "text/plain", "tag", 0, 0, {}}};
   SharedBytes unread = narrow.unsent().count(SharedBytes(std::string(large, 'y')));
@@ -95,6 +100,10 @@ TEST_CASE("where there is no room a large body is not even read") {
     head.chunked = chunked;
     return node.guard.admit(head).refusal.status;
   };
+  const kv::AdmissionController::Waiter waiter(node.admission, {.cost = {1000, 0}},
+                                               node.clock.now(), node.clock.now() + 4s);
+  CHECK(admitted("/v1/kv/b/k", Guard::large_body + 1) == 0);  // the queue may yet clear
+  node.scheduler.run_for(3s);
   CHECK(admitted("/v1/kv/b/k", Guard::large_body + 1) == 503);
   CHECK(admitted("/v1/kv/b/k", 0, true) == 503);
   CHECK(node.refused.value() == 2);
@@ -106,15 +115,55 @@ TEST_CASE("where there is no room a large body is not even read") {
 
 TEST_CASE("nobody hears at once that there is no room, and who finds some meanwhile is served") {
   Guarded node(1);
-  std::optional<kv::Door::Visit> other(std::in_place, node.door);
+  auto other = node.admission.try_admit({});
   const auto answer = node.begin("/v1/kv/b/k");
+  const auto hurried = node.begin("/v1/kv/b/k?timeout=10");
   node.scheduler.run_for(Guard::outside - 1ms);
+  CHECK_FALSE(hurried->has_value());
+  node.scheduler.run_for(3s);
+  CHECK(hurried->value().status == 503);
   CHECK_FALSE(answer->has_value());
-  other.reset();
-  node.scheduler.run_for(1s);
+  other = {};
+  node.scheduler.run_for(10ms);
   REQUIRE(answer->has_value());
   CHECK((**answer).status != 503);
-  CHECK(node.refused.value() == 0);
+  CHECK(node.refused.value() == 1);
+}
+
+TEST_CASE("a client that has hung up is served unless a queue stands", "[overload]") {
+  Guarded node(1);
+  auto other = node.admission.try_admit({});
+  const auto response = node.begin("/v1/kv/b/k", true);
+  const bool stands = GENERATE(false, true);
+  node.scheduler.run_for(stands ? 150ms : 50ms);
+  other = {};
+  node.scheduler.run_for(1s);
+  CHECK(response->value().status == (stands ? 503 : 404));
+  CHECK(node.coordinator.got.has_value() == !stands);
+}
+
+TEST_CASE("the cost and the timeout of a batch are estimated from its text", "[overload]") {
+  HttpRequest request;
+  request.head.method = HttpMethod::post;
+  request.head.target = "/v1/batch";
+  const auto cost = [&request](std::size_t count, std::string_view operation = R"({"op":"get"})") {
+    std::string body = R"({"ops":[)";
+    for (std::size_t i = 0; i < count; ++i) body.append(i > 0 ? "," : "").append(operation);
+    request.body = SharedBytes(body + "]}");
+    return estimate_cost(request, *route_of(request.head));
+  };
+  CHECK_FALSE(cost(5).is_heavy());
+  CHECK(cost(5).memory == 0);
+  CHECK(cost(200).work == 201);
+  CHECK(cost(200).memory == 200 * 2048);
+  CHECK(cost(5000).memory == 1000 * 2048);
+  CHECK(estimate_timeout(request) == 5s);
+  cost(1, R"({"op":"get","timeout": 30000})");
+  CHECK(estimate_timeout(request) == 30s);
+  request.head.fields.emplace_back("Content-Encoding", "gzip");
+  CHECK(cost(0).memory == 0);
+  request.body = SharedBytes(std::string(4000, 'z'));
+  CHECK(estimate_cost(request, *route_of(request.head)).memory == 1000 * 2048);
 }
 
 }  // namespace

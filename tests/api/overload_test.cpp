@@ -1,8 +1,8 @@
 // How much does a node get done when far more is wanted of it than it can do?
 //
 // A model of one event loop: its processor does one thing after the other, and a request is a few
-// pieces of work with waits for the disk and for other nodes in between. The door and the guard
-// before it are the real ones.
+// pieces of work with waits for the disk and for other nodes in between. Admission control and
+// the guard are the real ones.
 #include "api/http/guard.hpp"
 
 #include "base/check.hpp"
@@ -90,6 +90,7 @@ struct FloodedNode {
       HttpRequest request;
       request.head.method = HttpMethod::put;
       request.head.target = "/v1/kv/b/k";
+      request.received = clock.now();
       const HttpResponse response = co_await guard.answer(request);
       if (response.status == 200) {
         ++served;
@@ -98,13 +99,31 @@ struct FloodedNode {
       co_await sleep_until(clock, clock.now() + road);
     }
   }
-  // As a node's loop does for its door.
+  /// Requests served in time in a second, if so many arrive whose clients leave after 400 ms.
+  double impatient_goodput(int per_second, Duration time) {
+    served = 0;
+    for (const Instant end = clock.now() + time; clock.now() < end; scheduler.run_for(1ms))
+      for (int i = 0; i < per_second / 1000; ++i) begin(ask_once());
+    return static_cast<double>(served) / std::chrono::duration<double>(time).count();
+  }
+  Task<void> ask_once() {
+    const Instant leaves = clock.now() + 400ms;
+    co_await processor.work(one_look);
+    HttpRequest request;
+    request.head.method = HttpMethod::put;
+    request.head.target = "/v1/kv/b/k";
+    request.received = clock.now();
+    request.has_hung_up = [this, leaves] { return clock.now() >= leaves; };
+    const HttpResponse response = co_await guard.answer(request);
+    if (response.status == 200 && clock.now() < leaves) ++served;
+  }
+  // As a node's loop does.
   Task<void> watch() {
     while (true) {
-      const Instant due = clock.now() + kv::Door::interval / 4;
+      const Instant due = clock.now() + kv::AdmissionController::tick_interval;
       co_await sleep_until(clock, due);
       co_await processor.work(Duration());
-      door.turn(clock.now(), clock.now() - due);
+      admission.tick(clock.now(), clock.now() - due);
     }
   }
 
@@ -114,8 +133,8 @@ struct FloodedNode {
   Processor processor{clock};
   Worker worker{processor, clock};
   Counter refused;
-  kv::Door door{refused};
-  Guard guard{worker, door, clock};
+  kv::AdmissionController admission{refused, {}};
+  Guard guard{worker, admission, clock};
   std::size_t wanted = 0, begun = 0, served = 0;
   Duration slowest{};
 };
@@ -125,14 +144,25 @@ TEST_CASE("a node that is flooded serves as many as ever, in time, and all when 
   FloodedNode node;
   const double most = node.goodput(64, 1s, 5s);
   CHECK(most > 900);
-  // All that one loop lets connect. The first of them are let in, for nobody can know yet.
-  CHECK(node.goodput(4096, 5s, 10s) > 0.9 * most);
-  CHECK(node.slowest < 2s);
+  CHECK(node.goodput(8192, 5s, 10s) > 0.9 * most);
+  CHECK(node.slowest < 5s);
   const std::uint64_t turned_away = node.refused.value();
   CHECK(turned_away > 0);
-  CHECK(node.goodput(64, 1s, 1s) > 0.9 * most);
-  CHECK(node.slowest < 2s);
-  CHECK(node.refused.value() - turned_away < 4096);
+  CHECK(node.goodput(64, 5s, 1s) > 0.9 * most);
+  CHECK(node.slowest < 1s);
+  CHECK(node.refused.value() - turned_away < 8192);
+}
+
+TEST_CASE("a pool of patient clients forms a queue and loses nothing", "[overload]") {
+  FloodedNode node;
+  CHECK(node.goodput(3000, 3s, 6s) > 900);
+  CHECK(node.refused.value() == 0);
+}
+
+TEST_CASE("at ten times its capacity a node serves clients that give up early", "[overload]") {
+  FloodedNode node;
+  node.impatient_goodput(10'000, 2s);
+  CHECK(node.impatient_goodput(10'000, 4s) > 700);
 }
 
 }  // namespace

@@ -18,7 +18,7 @@ namespace {
 using namespace std::chrono_literals;
 
 struct Metered : Bench {
-  Metered() : Bench(kv::Door::Limits{.requests = 8}) {}
+  Metered() : Bench(kv::AdmissionController::Limits{.window_min = 8, .window_max = 8}) {}
 
   auto get(std::string_view target) {
     HttpRequest& request = requests.emplace_back();
@@ -29,7 +29,7 @@ struct Metered : Bench {
     return sim::start(scheduler, life, guard.answer(request));
   }
 
-  Guard guard{handler, door, clock, nullptr, &meter};
+  Guard guard{handler, admission, clock, nullptr, &meter};
   std::deque<HttpRequest> requests;
 };
 
@@ -39,13 +39,12 @@ unsigned status_in(const auto& pending) {
 
 TEST_CASE("a tenant that fills the node gets 429, and another is served at once", "[tenants]") {
   Metered node;
-  node.door.set_tenants(2);
-  std::deque<kv::Door::Visit> inside;
-  while (node.door.open()) inside.emplace_back(node.door, &node.meter.bucket("heavy")->tenant);
+  node.admission.set_tenants(2);
+  const auto filling = node.admission.try_admit({&node.meter.bucket("heavy")->tenant, {}, {8, 0}});
   const auto heavy = node.get("/v1/kv/%68eavy/k"), light = node.get("/v1/kv/light/k");
   node.scheduler.run_for(10ms);
   CHECK(status_in(light) == 404);
-  node.scheduler.run_for(1s);
+  node.scheduler.run_for(5s);
   CHECK(status_in(heavy) == 429);
 }
 

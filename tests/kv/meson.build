@@ -37,7 +37,7 @@ suites += {'kv': [
     'scan/silent_arcs_test.cpp',
     'closed_boots_test.cpp',
     'context_test.cpp',
-    'door_test.cpp',
+    'admission_controller_test.cpp',
     'dot_set_test.cpp',
     'halving_test.cpp',
     'hand_over_test.cpp',

@@ -2,16 +2,25 @@
 
 #include "api/http/body_admission.hpp"
 #include "api/http/meter.hpp"
+#include "api/http/request_cost.hpp"
 #include "api/http/router.hpp"
 #include "api/http/unsent.hpp"
 #include "runtime/coroutine.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <utility>
 
 namespace ouro::api {
 namespace {
+
+/// How often a waiting request checks whether its client has hung up.
+constexpr Duration hangup_check_interval = std::chrono::milliseconds(250);
+/// The client of a response that took less is assumed to be there.
+constexpr Duration patience_min = std::chrono::milliseconds(100);
+/// So much work is admitted from the queue between two polls of the loop's sockets.
+constexpr std::size_t work_per_poll = 256;
 
 bool is_for_data(const HttpHead& head) {
   const Route* const route = route_of(head);
@@ -23,9 +32,13 @@ std::shared_ptr<Account> tenant_account(const HttpHead& head) {
   return accounts != nullptr ? accounts->tenant : nullptr;
 }
 
-kv::Tenant* tenant_of(const HttpHead& head) {
-  const RequestAccounts* const accounts = accounts_of(head);
-  return accounts != nullptr && accounts->tenant ? &accounts->tenant->tenant : nullptr;
+bool has_hung_up(const HttpRequest& request) {
+  return request.has_hung_up && request.has_hung_up();
+}
+
+bool has_succeeded(const HttpRequest& request, const HttpResponse& response) {
+  const RequestProfile* const profile = profile_of(request.head);
+  return !counts_as_error(response.status) && (profile == nullptr || !profile->mostly_failed);
 }
 
 StepSize step_size(const HttpRequest& request) {
@@ -38,9 +51,11 @@ StepSize step_size(const HttpRequest& request) {
 HttpHandler::Admission Guard::admit(const HttpHead& head) {
   Admission admission = behind_.admit(head);
   const bool large = head.chunked || head.content_length > large_body;
-  if (admission.refusal.status == 0 && large && is_for_data(head) &&
-      !door_.open_to(tenant_of(head)))
-    admission.refusal = turn_away(head);
+  if (admission.refusal.status == 0 && large && is_for_data(head)) {
+    const std::shared_ptr<Account> account = tenant_account(head);
+    if (controller_.is_overloaded(account ? account->work_class : WorkClass::none, clock_.now()))
+      admission.refusal = turn_away(head, account && controller_.exceeds_share(account->tenant));
+  }
   close_if_unready(admission.refusal);
   return admission;
 }
@@ -50,14 +65,21 @@ Task<HttpResponse> Guard::answer(HttpRequest& request) { return answer_by_start(
 Continuation Guard::start(HttpRequest& request, HttpResponse& response) {
   const WorkScope scope(WorkClass::none);
   if (is_for_data(request.head)) {
+    kv::AdmissionController::Request demand{.cost =
+                                                estimate_cost(request, *route_of(request.head))};
     RequestAccounts* const accounts = accounts_of(request.head);
     if (accounts != nullptr && meter_ != nullptr) {
       if (!accounts->tenant) meter_->open_batch(*accounts, request.body.view());
       accounts->tenant->active = request.received;
-      current_work_class = accounts->tenant->work_class;
+      demand.tenant = &accounts->tenant->tenant;
+      current_work_class = demand.work_class = accounts->tenant->work_class;
     }
-    const bool open = door_.open() || door_.open_to(tenant_of(request.head));
-    return open ? inside(request, response) : wait_outside(request, response);
+    // A loop that is behind reads on first. Otherwise the queue would form in the kernel, where
+    // nothing can be reordered.
+    const bool yields = demand.cost.is_heavy() && controller_.is_behind(clock_.now());
+    Permit permit = yields ? Permit() : controller_.try_admit(demand);
+    if (!permit) return wait_outside(request, response, demand);
+    return inside(request, response, std::move(permit));
   }
   Continuation rest = behind_.start(request, response);
   if (rest.valid()) return unguarded(std::move(rest), response);
@@ -87,26 +109,70 @@ void Guard::close_if_unready(HttpResponse& response) const {
   if (failed && unready_ && unready_()) response.close = true;
 }
 
-Continuation Guard::wait_outside(HttpRequest& request, HttpResponse& response) {
-  co_await sleep_until(clock_, clock_.now() + outside);
-  if (!door_.open_to(tenant_of(request.head))) {
-    response = turn_away(request.head);
+Continuation Guard::wait_outside(HttpRequest& request, HttpResponse& response,
+                                 kv::AdmissionController::Request demand) {
+  // A node that is killed may destroy the request before this frame.
+  const std::shared_ptr<Account> account = tenant_account(request.head);
+  const Instant began = clock_.now();
+  const Instant deadline = request.received + estimate_timeout(request) / 5 * 4;
+  Permit permit;
+  bool abandoned = false, exceeds_share = false;
+  {
+    const std::unique_ptr<Timer> timer = clock_.make_timer();
+    kv::AdmissionController::Waiter waiter(controller_, demand, began, deadline);
+    waiter.timer = timer.get();
+    schedule_admissions();
+    do {
+      const Instant due = std::min(clock_.now() + hangup_check_interval, deadline);
+      co_await timer->wait_until(due);
+      abandoned = waiter.is_in_standing_queue(clock_.now()) && has_hung_up(request);
+    } while (!waiter.permit && !abandoned && clock_.now() < deadline);
+    if (abandoned)
+      waiter.abandon();
+    else
+      permit = std::move(waiter.permit);
+    exceeds_share = !abandoned && account && controller_.exceeds_share(account->tenant);
+  }
+  if (!permit) {
+    if (request.body.size() <= small_body) co_await sleep_until(clock_, request.received + outside);
+    response = turn_away(request.head, exceeds_share);
     response.close = false;  // a new connection would only cost more
     co_return;
   }
-  const std::shared_ptr<Account> account = tenant_account(request.head);
-  current_work_class = account ? account->work_class : WorkClass::none;
-  Continuation rest = inside(request, response);
+  current_work_class = demand.work_class;
+  Continuation rest = inside(request, response, std::move(permit));
   if (rest.valid()) co_await std::move(rest);
 }
 
-HttpResponse Guard::turn_away(const HttpHead& head) {
-  door_.turn_away();
-  if (const std::shared_ptr<Account> account = tenant_account(head);
-      account && door_.exceeds_share(account->tenant))
+void Guard::schedule_admissions() {
+  if (controller_.has_waiters() && !std::exchange(admissions_due_, true))
+    admissions_->call_soon([this] { admit_waiters(); });
+}
+
+void Guard::admit_waiters() {
+  admissions_due_ = false;
+  const Instant now = clock_.now();
+  for (std::size_t work = 0; work < work_per_poll;) {
+    const kv::AdmissionController::Waiter* const waiter = controller_.admit_next(now);
+    if (waiter == nullptr) {
+      // Time also makes room: the window widens, and requests that wait stop counting.
+      if (controller_.has_waiters())
+        admissions_->call_at(now + kv::AdmissionController::tick_interval / 4,
+                             [this] { admit_waiters(); });
+      return;
+    }
+    work += waiter->request.cost.work;
+    waiter->timer->wake();
+  }
+  schedule_admissions();
+}
+
+HttpResponse Guard::turn_away(const HttpHead& head, bool exceeds_share) {
+  controller_.reject();
+  if (exceeds_share)
     return refuse_request(behind_, head,
                           {429, "overloaded",
-                           "this node is overloaded, and " + account->name +
+                           "this node is overloaded, and " + tenant_account(head)->name +
                                " has more than its share of the requests in progress; nothing was "
                                "done: retry shortly"});
   return refuse_request(
@@ -115,25 +181,29 @@ HttpResponse Guard::turn_away(const HttpHead& head) {
        "this node is overloaded; nothing was done: retry shortly, or use another node"});
 }
 
-Continuation Guard::inside(HttpRequest& request, HttpResponse& response) {
+Continuation Guard::inside(HttpRequest& request, HttpResponse& response, Permit permit) {
   const bool waits = meter_ != nullptr && !meter_->queue().try_inline(step_size(request));
   Continuation rest = waits ? wait_for_turn(request, response) : behind_.start(request, response);
   if (rest.valid() || lacks_memory(request, response))
-    return stay_inside(std::move(rest), request, response);
-  const kv::Door::Visit counted(door_);
+    return stay_inside(std::move(rest), request, response, std::move(permit));
+  if (has_succeeded(request, response)) permit.succeed(true);
   close_if_unready(response);
   return {};
 }
 
-Continuation Guard::stay_inside(Continuation rest, HttpRequest& request, HttpResponse& response) {
+Continuation Guard::stay_inside(Continuation rest, HttpRequest& request, HttpResponse& response,
+                                Permit admitted) {
   // A node that is killed may destroy the request before this frame.
   const std::shared_ptr<Account> account = tenant_account(request.head);
   if (account) current_work_class = account->work_class;
-  const kv::Door::Visit visit(door_, account ? &account->tenant : nullptr);
+  const Permit permit = std::move(admitted);
   if (rest.valid()) co_await std::move(rest);
   close_if_unready(response);
   if (lacks_memory(request, response))
     response = co_await repeat_read(request, std::move(response));
+  if (has_succeeded(request, response))
+    permit.succeed(clock_.now() < request.received + patience_min || !has_hung_up(request));
+  schedule_admissions();
 }
 
 bool Guard::lacks_memory(const HttpRequest& request, const HttpResponse& response) const {

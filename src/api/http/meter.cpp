@@ -2,6 +2,7 @@
 
 #include "api/http/router.hpp"
 #include "base/hash.hpp"
+#include "kv/flow/admission_controller.hpp"
 #include "kv/model/placed.hpp"
 #include "runtime/url.hpp"
 #include "security/authenticator.hpp"
@@ -126,7 +127,7 @@ void Meter::tick(Instant now) {
     return counts;
   };
   node_.add_window(now, {drain(accounts_.buckets), drain(accounts_.users)});
-  door_.set_tenants(tenants);
+  admission_.set_tenants(tenants);
 }
 
 }  // namespace ouro::api

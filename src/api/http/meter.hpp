@@ -3,7 +3,6 @@
 
 #include "api/usage/account.hpp"
 #include "api/usage/node_usage.hpp"
-#include "kv/flow/door.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/http.hpp"
 #include "runtime/loop_queue.hpp"
@@ -14,6 +13,10 @@
 #include <memory>
 #include <string>
 #include <string_view>
+
+namespace ouro::kv {
+class AdmissionController;
+}
 
 namespace ouro::security {
 struct Principal;
@@ -29,8 +32,8 @@ class Meter {
   /// Of each kind. Names beyond it share other_accounts until some fall idle.
   static constexpr std::size_t accounts_max = 4096;
 
-  Meter(NodeUsage& node, LoopQueue& queue, kv::Door& door, const Clock& clock)
-      : node_(node), queue_(queue), door_(door), clock_(clock) {}
+  Meter(NodeUsage& node, LoopQueue& queue, kv::AdmissionController& admission, const Clock& clock)
+      : node_(node), queue_(queue), admission_(admission), clock_(clock) {}
 
   /// Chooses the accounts of an authenticated request; see accounts_of(). `principal` may be null.
   void open(const HttpHead& head, const Match& match, const security::Principal* principal);
@@ -55,7 +58,7 @@ class Meter {
 
   NodeUsage& node_;
   LoopQueue& queue_;
-  kv::Door& door_;
+  kv::AdmissionController& admission_;
   const Clock& clock_;
   ByAccount<Accounts> accounts_;
   Instant window_began_{};

@@ -302,6 +302,10 @@ Task<HttpResponse> run_batch(Call call) {
   if (!done) co_return refuse(call, batch, problem_of(done.error()));
   if (!queue.try_inline()) co_await queue.turn();
   charge_buckets(call.services.meter, batch);
+  if (RequestProfile* const profile = profile_of(call.request.head)) {
+    const auto failed = std::ranges::count_if(batch.items, counts_as_error, &BatchItem::status);
+    profile->mostly_failed = 2 * failed > std::ssize(batch.items);
+  }
   HttpResponse response = json_response(call.asked, results_json(batch, call.asked.trace));
   if (running.arrived > 0) memory.hold(response.body.size());  // failures say nothing about sizes
   for (const BatchItem& item : batch.items)

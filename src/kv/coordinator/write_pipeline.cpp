@@ -27,7 +27,7 @@ constexpr Duration look_first_timeout = std::chrono::milliseconds(500);
 constexpr Duration bundled_prepare_timeout = std::chrono::milliseconds(50);
 
 /// When a write that still has too few replicas is given to stand-ins. A node that is merely busy
-/// responds sooner (kv/flow/door.hpp).
+/// responds sooner (kv/flow/admission_controller.hpp).
 Instant time_for_stand_ins(Instant now, Instant deadline) { return now + (deadline - now) / 4; }
 
 /// A removed node's boots may be sealed at any time, and the fence stops only operations of earlier

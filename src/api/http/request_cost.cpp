@@ -1,0 +1,63 @@
+#include "api/http/request_cost.hpp"
+
+#include "api/http/body_admission.hpp"
+#include "api/http/route.hpp"
+#include "kv/model/batcher.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <string_view>
+
+namespace ouro::api {
+namespace {
+
+constexpr std::size_t operation_memory = 2 << 10;
+/// So many operations fit into the memory that each connection is allowed.
+constexpr std::size_t free_operations = 8;
+/// So many bytes of a value are as much work as an operation.
+constexpr std::size_t operation_bytes = 4 << 10;
+/// For a request that reads an unknown number of keys.
+constexpr std::size_t scan_work = 32;
+
+/// Each operation is a JSON object, which takes at least four bytes when compressed.
+std::size_t count_operations(const HttpRequest& request) {
+  const std::string_view body = request.body.view();
+  if (request.head.field("Content-Encoding").data() != nullptr)
+    return std::min(body.size() / 4, kv::batch_operations_max);
+  std::size_t count = 0;
+  for (std::size_t at = 0; count < kv::batch_operations_max; ++count) {
+    at = body.find('{', at + 1);
+    if (at == std::string_view::npos) break;
+  }
+  return count;
+}
+
+}  // namespace
+
+kv::RequestCost estimate_cost(const HttpRequest& request, const Route& route) {
+  const std::size_t work = 1 + request.body.size() / operation_bytes;
+  if (route.traffic == RouteTraffic::key) return {work, 0};
+  if (route.path == "/v1/kv/{bucket}")
+    return {route.method == HttpMethod::get ? scan_work : work, 0};
+  if (route.path.starts_with("/v1/query/") || route.path.starts_with("/v1/update/"))
+    return {scan_work, 0};
+  const std::size_t operations = count_operations(request);
+  return {work + operations, operations > free_operations ? operations * operation_memory : 0};
+}
+
+Duration estimate_timeout(const HttpRequest& request) {
+  constexpr std::string_view member = R"("timeout")";
+  constexpr unsigned milliseconds_max = 60'000;
+  unsigned milliseconds = 0;
+  if (request.head.target == "/v1/batch") {
+    const std::string_view body = request.body.view();
+    const std::size_t value = body.find_first_of("0123456789", body.find(member));
+    if (value != std::string_view::npos)
+      std::from_chars(body.data() + value, body.data() + body.size(), milliseconds);
+  }
+  return std::max<Duration>(request_timeout(request.head),
+                            std::chrono::milliseconds(std::min(milliseconds, milliseconds_max)));
+}
+
+}  // namespace ouro::api

@@ -1,0 +1,17 @@
+// Estimates what a request for data will need, without parsing it. Pure.
+#pragma once
+
+#include "kv/flow/admission_controller.hpp"
+#include "runtime/http.hpp"
+
+namespace ouro::api {
+
+struct Route;
+
+/// The memory leaves out the body and what a read returns, which have budgets of their own.
+kv::RequestCost estimate_cost(const HttpRequest& request, const Route& route);
+
+/// request_timeout(), or that of a batch's first operation with a timeout if that is longer.
+Duration estimate_timeout(const HttpRequest& request);
+
+}  // namespace ouro::api

@@ -1,0 +1,176 @@
+// Decides when a client's request may begin. See docs/internals/flow-control.md.
+#pragma once
+
+#include "base/counters.hpp"
+#include "base/work_class.hpp"
+#include "kv/flow/tenant.hpp"
+#include "runtime/clock.hpp"
+
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <utility>
+
+namespace ouro::kv {
+
+/// What a request will need, as estimated before it is parsed.
+struct RequestCost {
+  std::size_t work = 1;    ///< In operations on small values.
+  std::size_t memory = 0;  ///< Bytes beyond the allowance of its connection.
+
+  /// A tenant's light requests do not wait behind its heavy ones.
+  bool is_heavy() const { return work > 16; }
+};
+
+/// Limits the work and the memory of the requests in progress, and orders those that wait. Pure;
+/// for one event loop. It outlives its permits and waiters, and so do their tenants.
+///
+/// The window for work starts narrow and doubles while it is in the way. Under pressure it is what
+/// succeeds within a target time (Little's law). Pressure is a lag of the loop that lasts (CoDel:
+/// Nichols and Jacobson 2012), or results that come after their clients have left. A request that
+/// outlasts the target time waits for something else, and from then on counts only its memory.
+class AdmissionController {
+ public:
+  struct Limits {
+    std::size_t memory = std::size_t{32} << 20;
+    std::size_t window_min = 256;
+    std::size_t window_max = std::size_t{1} << 20;
+  };
+  static constexpr Duration tick_interval = std::chrono::milliseconds(25);
+
+  /// Held while a request is in progress. Empty if it was not admitted.
+  class Permit {
+   public:
+    Permit() = default;
+    explicit operator bool() const { return owner_ != nullptr; }
+    Permit(Permit&& other) noexcept { swap(other); }
+    Permit& operator=(Permit other) noexcept {
+      swap(other);
+      return *this;
+    }
+    ~Permit() {
+      if (owner_ != nullptr) owner_->release(*this);
+    }
+    /// Reports that the request has succeeded. `awaited`: its client was still there.
+    void succeed(bool awaited) const {
+      (awaited ? owner_->useful_ : owner_->wasted_) += cost_.work;
+    }
+
+   private:
+    friend class AdmissionController;
+    void swap(Permit& other) noexcept {
+      std::swap(owner_, other.owner_);
+      std::swap(tenant_, other.tenant_);
+      std::swap(cost_, other.cost_);
+      std::swap(generation_, other.generation_);
+    }
+
+    AdmissionController* owner_ = nullptr;
+    Tenant* tenant_ = nullptr;
+    RequestCost cost_;
+    std::uint64_t generation_ = 0;
+  };
+
+  struct Request {
+    Tenant* tenant = nullptr;  ///< Null stands for a tenant without a name.
+    WorkClass work_class = WorkClass::none;
+    RequestCost cost{};
+  };
+
+  /// A place in the queue, from `now` until it is admitted or destroyed. The limit on connections
+  /// bounds the queue.
+  class Waiter {
+   public:
+    Waiter(AdmissionController& owner, const Request& request, Instant now, Instant deadline);
+    ~Waiter();
+    Waiter(const Waiter&) = delete;
+    Waiter& operator=(const Waiter&) = delete;
+
+    /// Whether its queue had not been empty for a while, by `now` or by its admission.
+    bool is_in_standing_queue(Instant now) const;
+    /// Reports that its client has left.
+    void abandon();
+
+    Permit permit;           ///< Set by admit_next().
+    Timer* timer = nullptr;  ///< For the caller of admit_next() to wake.
+    const Request request;
+
+   private:
+    friend class AdmissionController;
+    AdmissionController& owner_;
+    const Instant arrived_, deadline_;
+    Instant queue_began_;
+    Instant admitted_ = Instant::max();
+    std::list<Waiter*>::iterator position_;
+  };
+
+  /// `rejected` counts the calls of reject(); it outlives the controller.
+  AdmissionController(Counter& rejected, Limits limits)
+      : rejected_(rejected), limits_(limits), window_(limits.window_min) {}
+
+  /// An empty permit if the request has to wait.
+  Permit try_admit(const Request& request);
+  /// Admits the next waiter for which there is room, or returns null. The queues take turns.
+  Waiter* admit_next(Instant now);
+  bool has_waiters() const { return !queues_.empty(); }
+  /// Whether tick() is overdue, which means that the loop has not read all that has arrived.
+  bool is_behind(Instant now) const;
+  /// Whether the queue of the class's heavy requests is too long for their deadlines.
+  bool is_overloaded(WorkClass work_class, Instant now) const;
+
+  void reject() { rejected_.add(); }
+  /// Whether the tenant has more than an equal share of the requests, and others want some.
+  bool exceeds_share(const Tenant& tenant) const { return tenant.inside * tenants_ > all_.inside; }
+  /// The number of tenants that have recently sent requests.
+  void set_tenants(std::size_t tenants) { tenants_ = tenants > 0 ? tenants : 1; }
+
+  /// Call it every tick_interval. `lag`: how long work that was ready has had to wait for the loop.
+  void tick(Instant now, Duration lag);
+  std::size_t window() const { return window_; }
+
+ private:
+  struct Queue {
+    Instant began;
+    std::list<Waiter*> waiters{};  // the oldest first
+    std::size_t work = 0;
+    std::size_t newest_first = 0;  // so many admissions more, because waiters were abandoned
+  };
+  using QueueKey = std::pair<WorkClass, bool>;  // and whether it is for heavy requests
+
+  static QueueKey key_of(const Request& request);
+  Tenant& tenant_of(const Request& request);
+  RecentWork& aged(RecentWork& work) const;
+  bool has_room(const Request& request);
+  Permit admit(const Request& request);
+  void release(const Permit& permit);
+  void remove(Waiter& waiter);
+  bool misses_deadlines(const Queue& queue, Instant now) const;
+  void learn(Instant now);
+
+  static constexpr Duration target_min = std::chrono::milliseconds(100);
+  static constexpr Duration target_max = std::chrono::milliseconds(500);
+
+  Counter& rejected_;
+  const Limits limits_;
+  std::size_t window_;
+  bool window_was_full_ = false;  // since the last tick
+  Tenant all_;                    // the sums, with all work in its first element
+  Tenant unnamed_;
+  std::size_t tenants_ = 1;
+  std::map<QueueKey, Queue> queues_;  // none is empty
+  QueueKey last_served_{};
+
+  Duration target_ = target_max;
+  bool under_pressure_ = false;
+  double rate_ = 0;  // work that succeeds in a second
+  std::uint64_t generation_ = 0;
+  Instant generation_began_{}, interval_began_{};
+  Instant last_tick_ = Instant::max();
+  // Of the present interval.
+  std::size_t useful_ = 0, wasted_ = 0, ticks_ = 0;
+  Duration least_lag_ = Duration::max();
+};
+
+}  // namespace ouro::kv

@@ -115,6 +115,7 @@ TEST_CASE("keys and positions sort like their values, and a span has exactly the
       matched += wanted ? 1 : 0;
       REQUIRE(table_span("t", selected).contains(key) == wanted);
       REQUIRE(index_span(selected).contains(position) == wanted);
+      REQUIRE((decode_term(schema, *index_term(schema, item)) == item));
       if (item.front() != bound.front()) continue;
       REQUIRE((key < *encode_key("t", schema, bound)) == precedes(sort, selected.operand));
       REQUIRE((position < *index_term(schema, bound)) == precedes(sort, selected.operand));

@@ -66,6 +66,30 @@ TEST_CASE("a light request passes heavy ones, which then run without pauses", "[
   CHECK(node.meter.bucket("light")->usage.delayed == 0);
 }
 
+TEST_CASE("a request without a tenant waits only for its own class", "[tenants]") {
+  const std::vector<std::pair<const char*, WorkClass>> requests{
+      {"/v1/buckets", WorkClass::administration},
+      {"/v1/backup/records/b?limit=x", WorkClass::backups},
+      {"/v1/watch/b?feed=x", WorkClass::watches},
+      {"/v1/leases/b/1?timeout=x", WorkClass::none},
+      {"/livez", WorkClass::none}};
+  for (const auto& [target, own] : requests) {
+    for (const WorkClass busy :
+         {WorkClass::administration, WorkClass::backups, WorkClass::watches}) {
+      CAPTURE(target, busy);
+      Metered node;
+      node.queue.set_step_time(10ms);
+      const WorkScope scope(busy);
+      for (int i = 0; i < 10; ++i) node.queue.push([] {});
+      const auto response = node.get(target);
+      node.scheduler.run_for(own == WorkClass::none ? 1ms : 50ms);
+      CHECK(response->has_value() == (own != busy));
+      node.scheduler.run_for(100ms);
+      CHECK(response->has_value());
+    }
+  }
+}
+
 TEST_CASE("the series are bounded, miss no request, and come to name the busiest", "[tenants]") {
   UsageTable table;
   UsageCounts counts;

@@ -65,9 +65,11 @@ class FanOut {
     if (node == self_) return start(node, handler(std::move(request), deadline_));
     start(node, call(loop_.peers(), node, lane, request, deadline_));
   }
-  /// Starts any other exchange with `node`. A node may have several.
+  /// Starts any other exchange with `node`. A node may have several. If the nursery is closed, the
+  /// reply is the error closed.
   void start(NodeId node, Task<Result<Reply>> exchange) {
-    nursery_.spawn(run(node, std::move(exchange)));
+    if (nursery_.ticket()) return nursery_.spawn(run(node, std::move(exchange)));
+    responses_.push_back({node, sent_++, Error{ErrorCode::closed, "this node is shutting down"}});
   }
   /// The same as a task that the caller must await, which saves spawning one.
   Task<void> run(NodeId node, Task<Result<Reply>> exchange) {
@@ -80,17 +82,20 @@ class FanOut {
   Task<void> wait(const WaitPolicy& policy) {
     const std::stop_callback wake(policy.stop, [this] { inbox_->send(std::nullopt); });
     const Instant until = std::min(policy.until, deadline_);
-    while (!policy.stop.stop_requested() && !(policy.done && policy.done()) && !pending_.empty()) {
+    while (!(policy.done && policy.done()) && !pending_.empty()) {
       const auto oldest = std::ranges::find(pending_, false, &Pending::hedged);
       const bool may_hedge = policy.hedge && oldest != pending_.end();
       const Instant next = may_hedge ? std::min(until, oldest->sent + policy.hedge_delay) : until;
       while (inbox_->peek() == nullptr && loop_.clock().now() < next) co_await inbox_->wait(next);
-      if (inbox_->peek() != nullptr)
-        receive(inbox_->take());
-      else if (next == until)
-        break;
-      else
+      if (inbox_->peek() != nullptr) {
+        std::optional<Response> response = inbox_->take();
+        if (!response) break;
+        receive(*std::move(response));
+      } else if (next < until) {
         hedge_oldest(policy);
+      } else {
+        break;
+      }
     }
   }
   /// Waits for all responses until the deadline, and returns finish().
@@ -120,7 +125,7 @@ class FanOut {
   }
 
  private:
-  using Arrivals = Inbox<std::optional<Response>>;  // an empty message only wakes the reader
+  using Arrivals = Inbox<std::optional<Response>>;  // an empty message stops the wait
 
   static Task<void> deliver(NodeId node, std::size_t request, Task<Result<Reply>> exchange,
                             std::shared_ptr<Arrivals> inbox) {
@@ -128,10 +133,9 @@ class FanOut {
     inbox->send(Response{node, request, std::move(reply)});
   }
 
-  void receive(std::optional<Response> response) {
-    if (!response) return;
-    std::erase_if(pending_, [&](const Pending& sent) { return sent.request == response->request; });
-    responses_.push_back(*std::move(response));
+  void receive(Response response) {
+    std::erase_if(pending_, [&](const Pending& sent) { return sent.request == response.request; });
+    responses_.push_back(std::move(response));
   }
 
   void hedge_oldest(const WaitPolicy& policy) {

@@ -26,6 +26,7 @@ kv_hot = {
     'coordinator/write_parts.cpp',
     'coordinator/write_pipeline.cpp',
     'coordinator/write_terms.cpp',
+    'hints/key_fetch.cpp',
   ),
   'kv_model': files(
     'flow/admission_controller.cpp',

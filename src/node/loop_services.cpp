@@ -244,7 +244,7 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
   documents.provide("hints", [this](api::DocumentRequest) { return tell_hints(); });
   if (index == 0) provide_request_reports(documents, loops);
   parts_.strong->set_governor(index, governor);
-  build_former_keys(core, loops.front()->former_progress);
+  build_former_keys(with, loops.front()->former_progress);
   refill_door = std::make_unique<kv::RefillDoor>(loop, *transfer_homes);
   dispatcher = std::make_unique<Dispatcher>(
       Dispatcher::Parts{with, *store, *many, *transfer_homes, *refill_door, documents,
@@ -336,7 +336,8 @@ bool LoopServices::has_quorum() const {
       .has_quorum();
 }
 
-void LoopServices::build_former_keys(const kv::Collaborators& with, kv::FormerProgress& progress) {
+void LoopServices::build_former_keys(const kv::HintCollaborators& with,
+                                     kv::FormerProgress& progress) {
   strong::Service& service = parts_.strong->service(index);
   former_keys = std::make_unique<kv::FormerKeys>(kv::FormerKeys::Parts{
       with, *store, parts_.db, parts_.list_lane, progress,

@@ -196,7 +196,7 @@ class LoopServices {
  private:
   void build_store(const std::vector<std::unique_ptr<LoopServices>>& loops,
                    kv::RepairDesk& node_repair, api::Observatory& observatory);
-  void build_former_keys(const kv::Collaborators& with, kv::FormerProgress& progress);
+  void build_former_keys(const kv::HintCollaborators& with, kv::FormerProgress& progress);
   void build_background(const kv::HintCollaborators& with);
   void list_workers();
   api::HealthSigns health_signs(const api::Observatory& observatory) const;

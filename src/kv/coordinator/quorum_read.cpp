@@ -4,8 +4,8 @@
 #include "kv/archive/archive_lookup.hpp"
 #include "kv/coordinator/partial_read.hpp"
 #include "kv/coordinator/replica_fetcher.hpp"
-#include "kv/hints/fallback_read.hpp"
 #include "kv/hints/hint_service.hpp"
+#include "kv/hints/key_fetch.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
@@ -43,45 +43,22 @@ constexpr Duration witness_patience = 1s;
 // Repairs are worth as much as a write and have nobody waiting for them.
 constexpr Duration repair_time = 5s;
 
-// This node's own copy, from its disk.
-Task<Result<FetchAnswer>> fetch_here(HintCollaborators with, ArcId arc, FetchOrder order,
-                                     Instant deadline, OpenSpan span) {
-  if (order.global && with.reader.rebuilding().is_regional(arc)) co_return refilled_regionally();
-  const Instant began = with.loop.clock().now();
-  PeerWatch::Call call(with.watch, PeerWatch::own_disk, PeerWatch::Call::Kind::read);
-  const bool unconfirmed = is_unconfirmed(with, arc, order.global);
-  Result<LocalObject> local = co_await read_replica(with, arc, std::move(order.data_key),
-                                                    order.as_of, deadline, order.slice);
+// This node's own copy from its disk, or its hints. Only a read of the copy measures the disk.
+Task<void> fetch_here(HintCollaborators with, ArcId arc, ReplicaFetcher::Fetch fetch,
+                      OpenSpan span) {
+  std::optional<PeerWatch::Call> call;
+  if (!fetch.order.kept && !(fetch.order.global && with.reader.rebuilding().is_regional(arc)))
+    call.emplace(with.watch, PeerWatch::own_disk, CallKind::read);
+  FetchResult result{with.self};
+  result.fetched = co_await fetch_local(with, arc, std::move(fetch.order), fetch.deadline);
+  result.time = with.loop.clock().now() - fetch.began;
   span.end();
-  if (!local) co_return local.error();
-  call.answered();
-  with.statistics.latency[Operation::get][Stage::storage].record(with.loop.clock().now() - began);
-  FetchAnswer answer;
-  answer.context = filled_context(local->object, local->seen);
-  answer.object = std::move(local->object);
-  answer.unconfirmed = unconfirmed;
-  co_return answer;
-}
-
-// What this node, which is no replica, keeps for those that are.
-Task<Result<FetchAnswer>> fetch_kept(HintCollaborators with, ArcId arc, FetchOrder order,
-                                     Instant deadline) {
-  Result<KeptObject> kept =
-      co_await kept_for_replicas(with, arc, std::move(order.data_key), deadline);
-  if (!kept) co_return kept.error();
-  FetchAnswer answer;
-  answer.context = std::move(kept->context);
-  answer.object = std::move(kept->object);
-  co_return answer;
-}
-
-Task<void> ask(const Clock& clock, FetchResult answer, Task<Result<FetchAnswer>> fetching,
-               std::shared_ptr<ReadInbox> answers) {
-  const Instant began = clock.now();
-  Result<FetchAnswer> fetched = co_await std::move(fetching);
-  answer.fetched = std::move(fetched);
-  answer.time = clock.now() - began;
-  answers->send(std::move(answer));
+  if (call && result.fetched) {
+    call->answered();
+    with.statistics.latency[Operation::get][Stage::storage].record(result.time);
+  }
+  call.reset();
+  fetch.inbox->send(std::move(result));
 }
 
 // Sends what the read found to a replica that holds less or other. What does not get through is
@@ -297,22 +274,15 @@ class Reading {
   void request(const ReadReplica& replica, bool digest_only) {
     if (!digest_only) asked_in_full_.insert(replica.node);
     ++outstanding_;
-    const Placed& placed = question_.placed;
-    const Instant deadline = question_.deadline;
-    FetchOrder order = fetch_order(question_, digest_only, !replica.primary);
+    ReplicaFetcher::Fetch fetch{fetch_order(question_, digest_only, !replica.primary),
+                                question_.deadline, answers_, with_.loop.clock().now()};
     const NodeId watched = replica.local ? PeerWatch::own_disk : replica.node;
     patience_ = std::max(patience_, with_.watch.patience(watched));
-    if (!replica.local) {
-      fetcher_.start(replica.node, {std::move(order), deadline, answers_, with_.loop.clock().now()},
-                     tracer_.begin(journey_.trace, "replica", SpanKind::client));
-      return;
-    }
-    Task<Result<FetchAnswer>> fetching =
-        replica.primary ? fetch_here(with_, placed.arc, std::move(order), deadline,
-                                     tracer_.begin(journey_.trace, "storage"))
-                        : fetch_kept(with_, placed.arc, std::move(order), deadline);
-    with_.nursery.spawn(
-        ask(with_.loop.clock(), {replica.node, digest_only}, std::move(fetching), answers_));
+    if (!replica.local)
+      return fetcher_.start(replica.node, std::move(fetch),
+                            tracer_.begin(journey_.trace, "replica", SpanKind::client));
+    OpenSpan span = replica.primary ? tracer_.begin(journey_.trace, "storage") : OpenSpan();
+    with_.nursery.spawn(fetch_here(with_, question_.placed.arc, std::move(fetch), std::move(span)));
   }
 
   void ask_for_objects() {

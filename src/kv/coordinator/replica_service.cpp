@@ -3,8 +3,7 @@
 #include "kv/coordinator/replica_fetcher.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/hints/fallback_choice.hpp"
-#include "kv/hints/fallback_read.hpp"
-#include "kv/model/read_scope.hpp"
+#include "kv/hints/key_fetch.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
@@ -39,16 +38,6 @@ struct HomeFrames {
   std::vector<std::size_t> places;
   engine::Durability durability = engine::Durability::memory;
 };
-
-/// A record that `object` still has counts too: the coordinator may hold a later version of the key
-/// without ever having had the record, and then merges nothing from this one.
-std::shared_ptr<const ArchivedRequest> archived_for(LocalReader& reader, const FetchOrder& order,
-                                                    const Object& object) {
-  if (order.request_key == 0) return nullptr;
-  std::optional<ArchivedRequest> found = recorded_request(object.live, order.request_key);
-  if (!found) found = reader.archive().find(order.data_key, order.request_key);
-  return found ? std::make_shared<const ArchivedRequest>(*found) : nullptr;
-}
 
 }  // namespace
 
@@ -297,18 +286,16 @@ std::optional<Message> ReplicaService::cached_reply(const MessageView& fetch) {
   const Result<ArcId> arc =
       arc_for_replica(*view, order->epoch, order->data_key, order->n, with_.self);
   if (!arc) return std::nullopt;
-  FetchAnswer answer;
   if (order->global && with_.reader.rebuilding().is_regional(*arc)) return std::nullopt;
-  answer.unconfirmed = is_unconfirmed(with_, *arc, order->global);
+  const bool unconfirmed = is_unconfirmed(with_, *arc, order->global);
   std::optional<LocalObject> local =
       replica_at_hand(with_, *arc, order->data_key, order->as_of, order->wanted());
   if (!local) return std::nullopt;
   load_.read(*arc);
-  answer.digest = digest(local->object);
-  answer.archived = archived_for(with_.reader, *order, local->object);
-  answer.context = std::move(local->seen);
-  answer.context.add(local->object.rest);
-  if (!order->digest_only) answer.object = std::move(local->object);
+  local->seen.add(local->object.rest);
+  FetchAnswer answer =
+      fetch_answer(with_.reader, *order, std::move(local->object), std::move(local->seen));
+  answer.unconfirmed = unconfirmed;
   return encode_fetch_reply(std::move(answer), view->epoch());
 }
 
@@ -339,18 +326,7 @@ Task<Message> ReplicaService::answer_fetch(Message request, Instant deadline) {
   const Epoch epoch = with_.metadata.view()->epoch();
   if (!arc) co_return encode_fetch_reply(arc.error(), epoch);
   load_.read(*arc);
-  if (order->global && with_.reader.rebuilding().is_regional(*arc))
-    co_return encode_fetch_reply(refilled_regionally(), epoch);
-  const bool unconfirmed = is_unconfirmed(with_, *arc, order->global);
-  Result<LocalObject> local =
-      co_await read_replica(with_, *arc, order->data_key, order->as_of, deadline, order->wanted());
-  if (!local) co_return encode_fetch_reply(local.error(), epoch);
-  FetchAnswer answer;
-  answer.unconfirmed = unconfirmed;
-  answer.archived = archived_for(with_.reader, *order, local->object);
-  answer.digest = digest(local->object);
-  answer.context = filled_context(local->object, local->seen);
-  if (!order->digest_only) answer.object = std::move(local->object);
+  Result<FetchAnswer> answer = co_await fetch_local(with_, *arc, std::move(*order), deadline);
   co_return encode_fetch_reply(std::move(answer), epoch);
 }
 
@@ -366,13 +342,7 @@ Task<Message> ReplicaService::answer_kept(FetchOrder order, Instant deadline) {
     const Error changed{ErrorCode::stale_epoch, "the arc has changed: retry at the latest epoch"};
     co_return encode_fetch_reply(changed, view->epoch());
   }
-  Result<KeptObject> kept =
-      co_await kept_for_replicas(with_, arc, std::move(order.data_key), deadline);
-  if (!kept) co_return encode_fetch_reply(kept.error(), view->epoch());
-  FetchAnswer answer;
-  answer.digest = digest(kept->object);
-  answer.context = std::move(kept->context);
-  if (!order.digest_only) answer.object = std::move(kept->object);
+  Result<FetchAnswer> answer = co_await fetch_local(with_, arc, std::move(order), deadline);
   co_return encode_fetch_reply(std::move(answer), view->epoch());
 }
 

@@ -7,11 +7,6 @@
 
 namespace ouro::kv {
 
-/// The hints that this node keeps of a key for the replicas it has now, merged. Nobody waits for it
-/// after `deadline`.
-Task<Result<KeptObject>> kept_for_replicas(HintCollaborators with, ArcId arc, std::string data_key,
-                                           Instant deadline);
-
 struct HeldElsewhere {
   LocalObject merged;
   std::size_t primaries = 0;  ///< How many of them responded.

@@ -229,7 +229,7 @@ Task<Status> FormerKeys::survey(const cluster::View& view, const std::string& bu
   Status waits;
   cluster::ArcBitmap drained = left;
   for (const auto& [node, held] : holders) {
-    if (replicas_.responds(node) || left.without(held) == left) continue;
+    if (parts_.with.responds(node) || left.without(held) == left) continue;
     drained = drained.without(held);
     waits = Error{ErrorCode::unreachable,
                   view.node(node)->name + " is unreachable, and may have keys from before bucket " +

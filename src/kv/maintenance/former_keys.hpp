@@ -27,7 +27,7 @@ namespace ouro::kv {
 class FormerKeys final : public WriteGuard {
  public:
   struct Parts {
-    Collaborators with;
+    HintCollaborators with;
     Coordinator& coordinator;
     engine::Db& db;
     Lane& lane;  ///< Blocking reads.

@@ -3,7 +3,9 @@
 #include "base/coding.hpp"
 #include "base/feature.hpp"
 #include "base/hash.hpp"
+#include "cluster/fan_out.hpp"
 #include "kv/flow/epochs.hpp"
+#include "kv/hints/key_fetch.hpp"
 #include "kv/model/merge.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/types/member_key.hpp"
@@ -13,10 +15,8 @@
 #include "kv/wire/call.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
-#include "runtime/inbox.hpp"
 #include "runtime/message_kinds.hpp"
 #include "runtime/on_lane.hpp"
-#include "runtime/when_all.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -55,9 +55,15 @@ Result<FormerNames> read_former_names(engine::Db& db, const FormerList& order, W
   return names;
 }
 
-Task<void> deliver_reply(Task<Message> answering, std::shared_ptr<Inbox<Message>> replies) {
-  Message reply = co_await std::move(answering);
-  replies->send(std::move(reply));
+/// Unlike a plain call, it also ends at `deadline` if `node` is this one and its disk stalls.
+template <class Order, class Handler>
+Task<ResponseTo<Order>> ask_owner(Collaborators with, NodeId node, Order order, Handler handler,
+                                  Instant deadline) {
+  cluster::FanOut<typename ResponseTo<Order>::value_type> fan_out(with.loop, with.nursery,
+                                                                  with.self, deadline);
+  fan_out.send(node, PeerLane::foreground, std::move(order), handler);
+  auto responses = co_await fan_out.collect();
+  co_return std::move(responses.front().reply);
 }
 
 }  // namespace
@@ -86,50 +92,32 @@ std::vector<NodeId> FormerKey::owners() const {
   return nodes;
 }
 
-bool FormerReplicas::responds(NodeId node) const {
-  const Collaborators& with = parts_.with;
-  return node == with.self || (with.loop.peers().reachable(node) && !with.watch.mute(node));
-}
-
 Task<FormerReplicas::Merged> FormerReplicas::read(const FormerKey& key, bool local,
                                                   Instant deadline) {
+  const HintCollaborators& with = parts_.with;
+  const ReplicaSelector selector = selector_for(with, *key.view, ReadDemand::lookup);
+  const FetchOrder order{.epoch = key.view->changed_at(key.arc.arc),
+                         .data_key = key.data_key,
+                         .n = key.arc.n,
+                         .as_of = with.time()};
+  cluster::FanOut<FetchAnswer> fan_out(with.loop, with.nursery, with.self, deadline);
   Merged merged;
-  std::vector<Task<void>> copies;
   for (const NodeId owner : key.owners()) {
-    if (local && !key.view->same_region(owner, parts_.with.self)) continue;
-    if (responds(owner))
-      copies.push_back(merge_copy(key, owner, deadline, merged));
+    if (local && selector.is_remote(owner)) continue;
+    if (selector.is_available(owner))
+      fan_out.start(owner, fetch_from(with, owner, key.arc, order, deadline));
     else
       merged.silent.push_back(owner);
   }
-  co_await when_all(parts_.with.loop.clock(), std::move(copies));
-  co_return merged;
-}
-
-Task<void> FormerReplicas::merge_copy(const FormerKey& key, NodeId owner, Instant deadline,
-                                      Merged& merged) {
-  const Collaborators& with = parts_.with;
-  FetchAnswer copy;
-  if (owner == with.self) {
-    Result<LocalObject> local =
-        co_await read_replica(with, key.arc, key.data_key, with.time(), deadline);
-    if (local) {
-      copy.context = filled_context(local->object, local->seen);
-      copy.object = std::move(local->object);
-    }
-  } else {
-    FetchOrder order{.epoch = key.view->changed_at(key.arc.arc),
-                     .data_key = key.data_key,
-                     .n = key.arc.n,
-                     .as_of = with.time()};
-    Result<FetchAnswer> fetched =
-        co_await call(with.loop.peers(), owner, PeerLane::foreground, order, deadline);
-    if (fetched) copy = std::move(*fetched);
+  auto copies = co_await fan_out.collect();
+  for (auto& [owner, request, copy] : copies) {
+    if (copy && copy->object)
+      merge(merged.object, merged.seen,
+            {std::move(copy->object->live), std::move(copy->context), {}});
+    else
+      merged.silent.push_back(owner);
   }
-  if (copy.object)
-    merge(merged.object, merged.seen, {std::move(copy.object->live), std::move(copy.context), {}});
-  else
-    merged.silent.push_back(owner);
+  co_return merged;
 }
 
 // One owner suffices, because a key moves only after all owners were read.
@@ -142,34 +130,23 @@ Task<Status> FormerReplicas::edit(const FormerKey& key, DotSet removed, Instant 
   });
   const FormerEdit order{key.view->changed_at(key.arc.arc), key.data_key, std::move(removed),
                          request};
+  const auto here = std::bind_front(&FormerReplicas::edit_here, this);
   Status done = Error{ErrorCode::unreachable, "no replica of the former generation is reachable"};
   for (const NodeId owner : owners) {
-    if (!responds(owner)) continue;
+    if (!with.responds(owner)) continue;
     if (owner != with.self && !key.view->supports(Feature::former_tombstones)) continue;
     const Instant now = with.loop.clock().now();
-    done = co_await response_to<FormerEdit>(
-        exchange(owner, encode(order), now + (deadline - now) / 2));
+    done = co_await ask_owner(with, owner, order, here, now + (deadline - now) / 2);
     if (done) break;
   }
   co_return done;
 }
 
 Task<Result<FormerNames>> FormerReplicas::list(NodeId node, FormerList order, Instant deadline) {
-  if (!responds(node)) co_return Error{ErrorCode::unreachable, "a member is unreachable"};
-  co_return co_await response_to<FormerList>(exchange(node, encode(order), deadline));
-}
-
-Task<Result<Message>> FormerReplicas::exchange(NodeId node, Message request, Instant deadline) {
-  const Collaborators& with = parts_.with;
-  if (node != with.self)
-    co_return co_await with.loop.peers().call(node, PeerLane::foreground, std::move(request),
-                                              deadline);
-  // The local disk may stall for longer than the caller can wait.
-  const auto replies = std::make_shared<Inbox<Message>>(with.loop.clock());
-  with.nursery.spawn(deliver_reply(answer(std::move(request), deadline), replies));
-  std::optional<Message> reply = co_await replies->next(deadline);
-  if (!reply) co_return Error{ErrorCode::timeout, "the local disk did not respond in time"};
-  co_return std::move(*reply);
+  if (!parts_.with.responds(node))
+    co_return Error{ErrorCode::unreachable, "a member is unreachable"};
+  const auto here = [this](FormerList wanted, Instant) { return list_here(std::move(wanted)); };
+  co_return co_await ask_owner(parts_.with, node, std::move(order), here, deadline);
 }
 
 Task<Message> FormerReplicas::answer(Message request, Instant deadline) {

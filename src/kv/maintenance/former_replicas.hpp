@@ -4,8 +4,8 @@
 #include "base/lane.hpp"
 #include "base/published.hpp"
 #include "engine/db.hpp"
+#include "kv/hints/hint_service.hpp"
 #include "kv/maintenance/former_wire.hpp"
-#include "kv/replica/part.hpp"
 #include "kv/request.hpp"
 
 #include <atomic>
@@ -54,7 +54,7 @@ struct FormerKey {
 class FormerReplicas {
  public:
   struct Parts {
-    Collaborators with;
+    HintCollaborators with;
     engine::Db& db;
     Lane& lane;  ///< Blocking reads.
     FormerProgress& progress;
@@ -73,14 +73,10 @@ class FormerReplicas {
                     std::uint64_t request = 0);
   Task<Result<FormerNames>> list(NodeId node, FormerList order, Instant deadline);
 
-  [[nodiscard]] bool responds(NodeId node) const;
-
   /// To a FormerEdit or a FormerList.
   Task<Message> answer(Message request, Instant deadline);
 
  private:
-  Task<void> merge_copy(const FormerKey& key, NodeId owner, Instant deadline, Merged& merged);
-  Task<Result<Message>> exchange(NodeId node, Message request, Instant deadline);
   Task<Result<FormerNames>> list_here(FormerList order);
   Task<Status> edit_here(FormerEdit order, Instant deadline);
 

@@ -1,8 +1,7 @@
 #include "kv/rebuild/key_verifier.hpp"
 
 #include "kv/flow/committed.hpp"
-#include "kv/hints/fallback_choice.hpp"
-#include "kv/hints/fallback_read.hpp"
+#include "kv/hints/key_fetch.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
@@ -67,35 +66,13 @@ class KeyReconciliation {
   Task<void> gather(NodeId node, bool hints) {
     FetchOrder order = order_;
     order.kept = hints;
-    Task<Result<FetchAnswer>> fetching =
-        node == with_.self
-            ? fetch_here(hints)
-            : call(with_.loop.peers(), node, PeerLane::foreground, order, deadline());
-    Result<FetchAnswer> answer = co_await std::move(fetching);
+    Result<FetchAnswer> answer = co_await fetch_from(with_, node, arc_, order, deadline());
     if (!answer || !answer->object) {
       complete_ = false;
       co_return;
     }
     if (!hints) digests_[node] = digest(*answer->object);
     merge(merged_, seen_, {std::move(answer->object->live), std::move(answer->context), {}});
-  }
-
-  Task<Result<FetchAnswer>> fetch_here(bool hints) {
-    FetchAnswer answer;
-    if (hints) {
-      Result<KeptObject> kept =
-          co_await kept_for_replicas(with_, arc_, order_.data_key, deadline());
-      if (!kept) co_return kept.error();
-      answer.context = std::move(kept->context);
-      answer.object = std::move(kept->object);
-    } else {
-      Result<LocalObject> local =
-          co_await read_replica(with_, arc_, order_.data_key, order_.as_of, deadline());
-      if (!local) co_return local.error();
-      answer.context = filled_context(local->object, local->seen);
-      answer.object = std::move(local->object);
-    }
-    co_return answer;
   }
 
   Task<void> repair(NodeId owner) {

@@ -1,14 +1,13 @@
 #include "kv/repair/examiner.hpp"
 
 #include "kv/hints/fallback_choice.hpp"
-#include "kv/hints/fallback_read.hpp"
 #include "kv/hints/hint.hpp"
 #include "kv/hints/hint_service.hpp"
+#include "kv/hints/key_fetch.hpp"
 #include "kv/model/read_quorum.hpp"
 #include "kv/model/read_scope.hpp"
 #include "kv/model/targets.hpp"
 #include "kv/repair/key_notes.hpp"
-#include "kv/replica/replica_read.hpp"
 #include "kv/wire/call.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
@@ -40,27 +39,6 @@ Task<Result<std::vector<KeptHint>>> hints_for(RepairCollaborators with, NodeId t
   co_return hints;
 }
 
-/// What this node holds of the key, or keeps for those that are to hold it.
-Task<Result<KeptObject>> held_here(RepairCollaborators with, std::shared_ptr<const Placed> placed,
-                                   bool primary, Instant deadline) {
-  if (!primary) co_return co_await kept_for_replicas(with, placed->arc, placed->data_key, deadline);
-  Result<LocalObject> local =
-      co_await read_replica(with, placed->arc, placed->data_key, before_all, deadline);
-  if (!local) co_return local.error();
-  DotSet context = filled_context(local->object, local->seen);
-  co_return KeptObject{std::move(local->object), std::move(context)};
-}
-
-Task<Result<KeptObject>> held_there(RepairCollaborators with, std::shared_ptr<const Placed> placed,
-                                    NodeId node, bool primary, Instant deadline) {
-  const FetchOrder order{
-      placed->view->epoch(), placed->data_key, placed->arc.n, false, !primary, before_all};
-  Result<FetchAnswer> answer =
-      co_await call(with.loop.peers(), node, PeerLane::foreground, order, deadline);
-  if (!answer) co_return answer.error();
-  co_return KeptObject{std::move(answer->object).value_or(Object()), std::move(answer->context)};
-}
-
 Task<KeyNotes> notes_of(RepairCollaborators with, std::shared_ptr<const Placed> placed, NodeId node,
                         Instant deadline) {
   NotesOrder order{placed->arc, placed->data_key};
@@ -79,13 +57,12 @@ using Copies = Inbox<KeyCopy>;
 /// `copy` says of whom.
 Task<void> ask(RepairCollaborators with, std::shared_ptr<const Placed> placed, KeyCopy copy,
                Instant deadline, std::shared_ptr<Copies> copies) {
-  Task<Result<KeptObject>> asking =
-      copy.node == with.self ? held_here(with, placed, copy.primary, deadline)
-                             : held_there(with, placed, copy.node, copy.primary, deadline);
-  Result<KeptObject> held = co_await std::move(asking);
+  const FetchOrder order{placed->view->epoch(), placed->data_key, placed->arc.n, false,
+                         !copy.primary,         before_all};
+  Result<FetchAnswer> held = co_await fetch_from(with, copy.node, placed->arc, order, deadline);
   copy.error = held ? std::string() : held.error().message;
   if (held) {
-    copy.object = std::move(held->object);
+    copy.object = std::move(held->object).value_or(Object());
     copy.context = std::move(held->context);
     copy.notes = co_await notes_of(with, placed, copy.node, deadline);
   }

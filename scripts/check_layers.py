@@ -81,7 +81,7 @@ FOLDERS = {
         "coordinator": KV_CORE + ("hints", "archive"),
         "repair": KV_CORE + ("transfer", "hints"),
         "maintenance": KV_CORE + ("hints", "repair"),
-        "rebuild": KV_CORE + ("transfer", "hints", "repair", "maintenance"),
+        "rebuild": KV_CORE + ("transfer", "hints", "coordinator", "repair", "maintenance"),
         "scan": KV_CORE + ("hints", "archive"),
         "backup": KV_CORE + ("hints", "scan"),
         "feed": KV_CORE + ("scan", "backup"),

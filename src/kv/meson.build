@@ -13,6 +13,7 @@ kv_hot = {
     'coordinator/quorum_read.cpp',
     'coordinator/partial_read.cpp',
     'coordinator/read_path.cpp',
+    'coordinator/read_repair.cpp',
     'coordinator/region_queue.cpp',
     'coordinator/region_relay.cpp',
     'coordinator/region_replicator.cpp',

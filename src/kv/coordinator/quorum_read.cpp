@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "kv/archive/archive_lookup.hpp"
 #include "kv/coordinator/partial_read.hpp"
+#include "kv/coordinator/read_repair.hpp"
 #include "kv/coordinator/replica_fetcher.hpp"
 #include "kv/hints/hint_service.hpp"
 #include "kv/hints/key_fetch.hpp"
@@ -15,7 +16,6 @@
 #include "kv/model/shown.hpp"
 #include "kv/model/types/rendered.hpp"
 #include "kv/replica/replica_read.hpp"
-#include "kv/wire/call.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
@@ -40,8 +40,6 @@ using namespace std::chrono_literals;
 constexpr Duration patience_with_slow = 200ms;
 // How long a read waits for further primaries because one that answered has not caught up yet.
 constexpr Duration witness_patience = 1s;
-// Repairs are worth as much as a write and have nobody waiting for them.
-constexpr Duration repair_time = 5s;
 
 // This node's own copy from its disk, or its hints. Only a read of the copy measures the disk.
 Task<void> fetch_here(HintCollaborators with, ArcId arc, ReplicaFetcher::Fetch fetch,
@@ -61,18 +59,9 @@ Task<void> fetch_here(HintCollaborators with, ArcId arc, ReplicaFetcher::Fetch f
   fetch.inbox->send(std::move(result));
 }
 
-// Sends what the read found to a replica that holds less or other. What does not get through is
-// found again by the next reader, or by comparing clocks.
-Task<void> repair(HintCollaborators with, NodeId node, ArcId arc, ApplyOrder order,
-                  std::shared_ptr<ReadInbox> answers) {
+Task<void> await_repair(NodeId node, Task<Status> repairing, std::shared_ptr<ReadInbox> answers) {
   RepairResult repaired{node, {}};
-  if (node == with.self) {
-    AddressedFrame told{arc, std::move(order.data_key), std::move(order.frame), order.epoch};
-    repaired.status = co_await with.homes.apply(std::move(told));
-  } else {
-    const Instant deadline = with.loop.clock().now() + repair_time;
-    repaired.status = co_await call(with.loop.peers(), node, PeerLane::foreground, order, deadline);
-  }
+  repaired.status = co_await std::move(repairing);
   answers->send(std::move(repaired));
 }
 
@@ -318,22 +307,14 @@ class Reading {
     quorum_.end_repair(repaired.node, repaired.status.has_value());
   }
 
-  ApplyOrder apply_order(Frame frame) const {
-    ApplyOrder order;
-    order.epoch = arc_epoch(question_.placed);
-    order.data_key = question_.placed.data_key;
-    order.n = question_.placed.arc.n;
-    order.frame = std::move(frame);
-    return order;
-  }
-
   void repair_others() {
     for (auto& [node, frame] : quorum_.repairs()) {
       quorum_.begin_repair(node);
       ++outstanding_;
-      with_.statistics.read_repairs[RepairReason::read].add();
-      with_.nursery.spawn(
-          repair(with_, node, question_.placed.arc, apply_order(std::move(frame)), answers_));
+      AddressedFrame repair{question_.placed.arc, question_.placed.data_key, std::move(frame)};
+      repair.epoch = arc_epoch(question_.placed);
+      with_.nursery.spawn(await_repair(
+          node, repair_replica(with_, node, std::move(repair), RepairReason::read), answers_));
     }
   }
 

@@ -1,15 +1,15 @@
 #include "kv/rebuild/key_verifier.hpp"
 
+#include "cluster/fan_out.hpp"
+#include "kv/coordinator/read_repair.hpp"
 #include "kv/flow/committed.hpp"
 #include "kv/hints/key_fetch.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "kv/storage/tables.hpp"
 #include "kv/storage/transfer_scan.hpp"
-#include "kv/wire/call.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"
-#include "runtime/when_all.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -41,51 +41,49 @@ class KeyReconciliation {
 
   /// Does what it can. Returns whether every holder has done its part.
   Task<bool> run() {
-    Clock& clock = with_.loop.clock();
-    const cluster::Replicas replicas = view_->replicas(arc_.arc, arc_.n);
-    std::vector<Task<void>> hints, copies, repairs;
-    for (const cluster::Node& node : view_->nodes()) {
-      if (!view_->is_holder(node.id, arc_.arc, arc_.n)) continue;
-      hints.push_back(gather(node.id, true));
-      if (replicas.contains(node.id)) copies.push_back(gather(node.id, false));
-    }
     // In this order, because a hint is deleted only when its target has it.
-    co_await when_all(clock, std::move(hints));
-    co_await when_all(clock, std::move(copies));
+    co_await gather(true);
+    co_await gather(false);
     const std::size_t bytes = bytes_of(merged_) * (digests_.size() + 1);
     co_await with_.governor.admit(Governor::item_cost * view_->nodes().size() + bytes);
+    cluster::FanOut<void> repairs(with_.loop, with_.nursery, with_.self, deadline());
+    const Frame frame{merged_.live, filled_context(merged_, seen_), {}};
     for (const auto& [owner, held] : digests_)
-      if (held != digest(merged_)) repairs.push_back(repair(owner));
-    co_await when_all(clock, std::move(repairs));
+      if (held != digest(merged_))
+        repairs.start(owner,
+                      repair_replica(with_, owner, {arc_, order_.data_key, frame, order_.epoch},
+                                     RepairReason::lagging));
+    const auto responses = co_await repairs.collect();
+    for (const auto& response : responses) complete_ = complete_ && response.reply.has_value();
     co_return complete_;
   }
 
  private:
   Instant deadline() const { return with_.loop.clock().now() + verifier_call_timeout; }
 
-  Task<void> gather(NodeId node, bool hints) {
-    FetchOrder order = order_;
-    order.kept = hints;
-    Result<FetchAnswer> answer = co_await fetch_from(with_, node, arc_, order, deadline());
-    if (!answer || !answer->object) {
-      complete_ = false;
-      co_return;
+  /// Merges the hints of all holders, or the copies of all replicas.
+  Task<void> gather(bool hints) {
+    order_.kept = hints;
+    const cluster::Replicas replicas = view_->replicas(arc_.arc, arc_.n);
+    const ReplicaSelector selector = selector_for(with_, *view_, ReadDemand::every_holder);
+    cluster::FanOut<FetchAnswer> fan_out(with_.loop, with_.nursery, with_.self, deadline());
+    for (const cluster::Node& node : view_->nodes()) {
+      if (!view_->is_holder(node.id, arc_.arc, arc_.n) || !(hints || replicas.contains(node.id)))
+        continue;
+      if (selector.is_available(node.id))
+        fan_out.start(node.id, fetch_from(with_, node.id, arc_, order_, deadline()));
+      else
+        complete_ = false;
     }
-    if (!hints) digests_[node] = digest(*answer->object);
-    merge(merged_, seen_, {std::move(answer->object->live), std::move(answer->context), {}});
-  }
-
-  Task<void> repair(NodeId owner) {
-    Frame frame{merged_.live, filled_context(merged_, seen_), {}};
-    Status taken;
-    if (owner == with_.self) {
-      AddressedFrame told{arc_, order_.data_key, std::move(frame), order_.epoch};
-      taken = co_await with_.homes.apply(std::move(told));
-    } else {
-      const ApplyOrder order{order_.epoch, order_.data_key, arc_.n, std::move(frame)};
-      taken = co_await call(with_.loop.peers(), owner, PeerLane::foreground, order, deadline());
+    auto responses = co_await fan_out.collect();
+    for (auto& [node, request, answer] : responses) {
+      if (!answer || !answer->object) {
+        complete_ = false;
+        continue;
+      }
+      if (!hints) digests_[node] = digest(*answer->object);
+      merge(merged_, seen_, {std::move(answer->object->live), std::move(answer->context), {}});
     }
-    if (!taken) complete_ = false;
   }
 
   HintCollaborators with_;

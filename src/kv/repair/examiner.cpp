@@ -1,5 +1,6 @@
 #include "kv/repair/examiner.hpp"
 
+#include "cluster/fan_out.hpp"
 #include "kv/hints/fallback_choice.hpp"
 #include "kv/hints/hint.hpp"
 #include "kv/hints/hint_service.hpp"
@@ -11,7 +12,6 @@
 #include "kv/wire/call.hpp"
 #include "kv/wire/wire.hpp"
 #include "runtime/coroutine.hpp"
-#include "runtime/inbox.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -52,11 +52,9 @@ Task<KeyNotes> notes_of(RepairCollaborators with, std::shared_ptr<const Placed> 
   co_return std::move(*notes);
 }
 
-using Copies = Inbox<KeyCopy>;
-
 /// `copy` says of whom.
-Task<void> ask(RepairCollaborators with, std::shared_ptr<const Placed> placed, KeyCopy copy,
-               Instant deadline, std::shared_ptr<Copies> copies) {
+Task<Result<KeyCopy>> ask(RepairCollaborators with, std::shared_ptr<const Placed> placed,
+                          KeyCopy copy, Instant deadline) {
   const FetchOrder order{placed->view->epoch(), placed->data_key, placed->arc.n, false,
                          !copy.primary,         before_all};
   Result<FetchAnswer> held = co_await fetch_from(with, copy.node, placed->arc, order, deadline);
@@ -66,7 +64,7 @@ Task<void> ask(RepairCollaborators with, std::shared_ptr<const Placed> placed, K
     copy.context = std::move(held->context);
     copy.notes = co_await notes_of(with, placed, copy.node, deadline);
   }
-  copies->send(std::move(copy));
+  co_return copy;
 }
 
 KeyCopy not_heard(NodeId node, bool primary) {
@@ -125,14 +123,12 @@ Task<Outcome<KeyReport>> Examiner::examine(KeyName name, Instant deadline) {
       report.copies.push_back(not_heard(node, false));
 
   // All at once: one that stands still would take the others' time as well.
-  const auto copies = std::make_shared<Copies>(with_.loop.clock());
+  cluster::FanOut<KeyCopy> fan_out(with_.loop, with_.nursery, with_.self, deadline);
   for (const KeyCopy& copy : report.copies)
-    with_.nursery.spawn(ask(with_, placed, copy, deadline, copies));
-  for (std::size_t left = report.copies.size(); left > 0; --left) {
-    std::optional<KeyCopy> copy = co_await copies->next(deadline);
-    if (!copy) break;
-    *std::ranges::find(report.copies, copy->node, &KeyCopy::node) = std::move(*copy);
-  }
+    fan_out.start(copy.node, ask(with_, placed, copy, deadline));
+  auto responses = co_await fan_out.collect();
+  for (auto& [node, request, copy] : responses)
+    if (copy) report.copies[request] = std::move(*copy);
   std::erase_if(report.copies, is_idle);
   explain(report);
   co_return report;

@@ -1,8 +1,8 @@
 #include "kv/coordinator/catch_up.hpp"
 
 #include "base/check.hpp"
+#include "cluster/fan_out.hpp"
 #include "kv/coordinator/write_parts.hpp"
-#include "kv/hints/fallback_choice.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/read_scope.hpp"
 #include "kv/replica/replica_read.hpp"
@@ -26,16 +26,9 @@ constexpr Duration wait_most = std::chrono::milliseconds(500);
 // Once enough replicas have told: as long again as that took, and at least this.
 constexpr Duration grace = std::chrono::milliseconds(100);
 
-struct Answer {
-  NodeId node{};
-  bool kept = false;  // by one that is no replica of the key
-  Result<FetchAnswer> fetched;
-};
-using Answers = Inbox<Answer>;
-
 // The object only if it is not what this node has, nor nothing.
-Task<void> ask(Collaborators with, NodeId node, FetchOrder order, std::uint64_t digest_here,
-               Instant deadline, std::shared_ptr<Answers> answers) {
+Task<Result<FetchAnswer>> fetch_news(Collaborators with, NodeId node, FetchOrder order,
+                                     std::uint64_t digest_here, Instant deadline) {
   Result<FetchAnswer> answer =
       co_await call(with.loop.peers(), node, PeerLane::foreground, order, deadline);
   if (answer && !order.digest_only) answer->digest = digest(*answer->object);
@@ -45,90 +38,81 @@ Task<void> ask(Collaborators with, NodeId node, FetchOrder order, std::uint64_t 
     order.digest_only = false;
     answer = co_await call(with.loop.peers(), node, PeerLane::foreground, order, deadline);
   }
-  answers->send({node, order.kept, std::move(answer)});
+  co_return answer;
 }
 
-/// The responses of one list of replicas.
-struct ListCount {
-  std::span<const NodeId> nodes;
-  std::size_t enough = 0;
-  std::size_t responded = 0;
-  std::size_t open = 0;
-};
-
-struct Asked {
-  boost::container::small_vector<ListCount, 3> lists;
-  std::size_t stand_ins = 0;
-  bool stale = false;  ///< A replica knows of a newer phase of the arc.
-
-  /// Null if all have enough responses.
-  [[nodiscard]] const ListCount* unmet() const {
-    const auto found =
-        std::ranges::find_if(lists, [](const auto& list) { return list.responded < list.enough; });
-    return found == lists.end() ? nullptr : &*found;
-  }
-
-  [[nodiscard]] bool awaits_more(Lookup lookup) const {
-    if (const ListCount* const list = unmet()) return list->open > 0;
-    const auto is_open = [](const ListCount& list) { return list.open > 0; };
-    return stand_ins > 0 || (lookup == Lookup::all && std::ranges::any_of(lists, is_open));
-  }
-
-  [[nodiscard]] bool has_majorities() const {
-    return std::ranges::all_of(
-        lists, [](const ListCount& list) { return 2 * list.responded > list.nodes.size(); });
-  }
-
-  void count(const Answer& answer) {
-    if (answer.kept) return check(stand_ins-- > 0);
-    const auto has_node = [&](const ListCount& list) {
-      return std::ranges::count(list.nodes, answer.node) > 0;
-    };
-    const auto list = std::ranges::find_if(lists, has_node);
-    check(list != lists.end() && list->open > 0);
-    --list->open;
-    if (answer.fetched) ++list->responded;
-    stale = stale || (!answer.fetched && answer.fetched.error().code == ErrorCode::stale_epoch);
-  }
-};
-
-// All that answer at all; and where replicas are away those who may keep writes for them, which may
-// be all that is left of one.
-Asked ask_others(const Collaborators& with, const Placed& placed, const cluster::Quorums& quorums,
-                 FetchOrder order, std::uint64_t digest_here, Instant deadline,
-                 const std::shared_ptr<Answers>& answers) {
-  const cluster::View& view = *placed.view;
-  const auto ask_one = [&](NodeId node, bool kept, Instant until) {
-    if (node == with.self || !with.loop.peers().reachable(node) || with.watch.mute(node))
-      return false;
-    order.kept = kept;
-    with.nursery.spawn(ask(with, node, order, digest_here, until, answers));
-    return true;
+/// The requests of one lookup, and their responses by list of replicas.
+class LookupRound {
+ public:
+  struct List {
+    std::span<const NodeId> nodes;
+    std::size_t enough = 0;
+    bool counts_itself = false;
   };
-  const Instant kept_until = std::min(deadline, with.loop.clock().now() + wait_most);
-  Asked asked;
-  for (const cluster::QuorumList& quorum : quorums.current()) {
-    const std::span<const NodeId> nodes = quorum.replicas;
-    ListCount& list =
-        asked.lists.emplace_back(ListCount{nodes, cluster::majority_of(nodes.size())});
-    const cluster::ListParts regions = view.by_region(nodes);
-    order.global = regions.size() > 1;
-    const bool counts_itself = !order.global || !with.reader.rebuilding().is_regional(placed.arc);
-    for (const std::span<const NodeId> region : regions) {
-      bool all = true;
-      for (const NodeId node : region) {
-        const bool sent = ask_one(node, false, deadline);
-        list.open += sent;
-        list.responded += node == with.self && counts_itself;
-        all = all && (sent || node == with.self);
-      }
-      if (all || !placed.bucket->sloppy) continue;
-      for (const NodeId node : fallbacks_of(view, placed.arc, view.region_of(region.front())))
-        asked.stand_ins += ask_one(node, true, kept_until);
+
+  LookupRound(const Collaborators& with, Instant deadline)
+      : fan_out(with.loop, with.nursery, with.self, deadline), with_(with), deadline_(deadline) {}
+
+  // All that answer at all; and where replicas are away those who may keep writes for them, which
+  // may be all that is left of one.
+  void ask(const Placed& placed, const cluster::Quorums& quorums, Lookup lookup, FetchOrder order,
+           std::uint64_t digest_here) {
+    const ReplicaSelector selector = selector_for(with_, *placed.view, ReadDemand::lookup);
+    const auto ask_each = [&](const NodeList& nodes, bool kept, Instant until) {
+      order.kept = kept;
+      for (const NodeId node : nodes)
+        if (node != with_.self)
+          fan_out.start(node, fetch_news(with_, node, order, digest_here, until));
+    };
+    const Instant kept_until = std::min(deadline_, with_.loop.clock().now() + wait_most);
+    for (const cluster::QuorumList& quorum : quorums.current()) {
+      order.global = placed.view->by_region(quorum.replicas).size() > 1;
+      ask_each(selector.available(quorum.replicas), false, deadline_);
+      ask_each(selector.fallbacks_for(placed, quorum.replicas), true, kept_until);
+      List list{quorum.replicas, cluster::majority_of(quorum.replicas.size())};
+      list.counts_itself = std::ranges::count(list.nodes, with_.self) > 0 &&
+                           (!order.global || !with_.reader.rebuilding().is_regional(placed.arc));
+      // What only those have that are away cannot be learnt now; two attempts are then shown as
+      // one.
+      if (lookup == Lookup::reachable)
+        list.enough = std::min(list.enough, responded(list) + pending(list));
+      lists_.push_back(list);
     }
   }
-  return asked;
-}
+
+  std::size_t responded(const List& list) const {
+    std::size_t count = list.counts_itself;
+    for (const auto& response : fan_out.responses())
+      if (response.reply) count += std::ranges::count(list.nodes, response.node);
+    return count;
+  }
+
+  std::size_t pending(const List& list) const {
+    std::size_t count = 0;
+    for (const auto& request : fan_out.pending())
+      count += std::ranges::count(list.nodes, request.node);
+    return count;
+  }
+
+  /// Null if all have enough responses.
+  const List* unmet() const {
+    const auto found = std::ranges::find_if(
+        lists_, [this](const List& list) { return responded(list) < list.enough; });
+    return found == lists_.end() ? nullptr : &*found;
+  }
+
+  bool has_majorities() const {
+    return std::ranges::all_of(
+        lists_, [this](const List& list) { return 2 * responded(list) > list.nodes.size(); });
+  }
+
+  cluster::FanOut<FetchAnswer> fan_out;
+
+ private:
+  const Collaborators& with_;
+  Instant deadline_;
+  boost::container::small_vector<List, 3> lists_;
+};
 
 Failure not_begun(const WriteDemands& demands) {
   return too_late(0, cluster::majority_of(demands.quorums.largest().replicas.size()), false);
@@ -143,7 +127,6 @@ Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDem
       co_await read_replica(with, placed.arc, placed.data_key, as_of, deadline, no_bytes);
   if (!here && here.error().code == ErrorCode::timeout) co_return not_begun(demands);
   if (!here) co_return local_failure(here.error());
-  const auto answers = std::make_shared<Answers>(with.loop.clock());
   FetchOrder order{placed.view->changed_at(placed.arc.arc),
                    placed.data_key,
                    placed.arc.n,
@@ -151,43 +134,40 @@ Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDem
                    false,
                    as_of};
   order.request_key = request_key;
-  Asked asked = ask_others(with, placed, demands.quorums, std::move(order), digest(here->object),
-                           deadline, answers);
-  // What only those have that are away cannot be learnt now; two attempts are then shown as one.
-  if (lookup == Lookup::reachable)
-    for (ListCount& list : asked.lists)
-      list.enough = std::min(list.enough, list.responded + list.open);
-  DotSet contexts;
-  std::shared_ptr<const ArchivedRequest> archived;
-  Instant until = deadline;
-  while (asked.awaits_more(lookup)) {
-    const Instant now = with.loop.clock().now();
-    const ListCount* const unmet = asked.unmet();
-    if (unmet == nullptr) until = std::min(until, now + std::max(grace, now - began));
-    std::optional<Answer> answer = co_await answers->next(until);
-    if (!answer && unmet == nullptr) break;
-    if (!answer)
-      co_return naming_regions(too_late(unmet->responded, unmet->enough, false), *placed.view,
-                               unmet->nodes);
-    asked.count(*answer);
-    if (!answer->fetched) continue;
-    // Even with equal digests: it may know of a delete that other replicas lack.
-    contexts.add(answer->fetched->context);
-    if (answer->fetched->archived) archived = answer->fetched->archived;
-    if (std::optional<Object>& object = answer->fetched->object) {
-      Frame frame{std::move(object->live), std::move(answer->fetched->context), {}};
-      AddressedFrame news{placed.arc, placed.data_key, std::move(frame), placed.view->epoch()};
-      const Status merged = co_await with.homes.apply(std::move(news));
-      if (!merged) co_return local_failure(merged.error());
-    }
+  LookupRound round(with, deadline);
+  round.ask(placed, demands.quorums, lookup, std::move(order), digest(here->object));
+  cluster::WaitPolicy policy;
+  policy.done = [&] { return round.unmet() == nullptr || round.pending(*round.unmet()) == 0; };
+  co_await round.fan_out.wait(policy);
+  if (const LookupRound::List* const unmet = round.unmet()) {
+    const bool late = round.pending(*unmet) > 0;
+    // The arc has entered another phase, so the write is planned again.
+    if (!late && round.fan_out.has_error(ErrorCode::stale_epoch))
+      co_return writing::stale_epoch(placed.view->epoch(), false);
+    co_return naming_regions(
+        (late ? too_late : quorum_not_met)(round.responded(*unmet), unmet->enough, false),
+        *placed.view, unmet->nodes);
   }
-  // The arc has entered another phase, so the write is planned again.
-  if (asked.unmet() != nullptr && asked.stale)
-    co_return writing::stale_epoch(placed.view->epoch(), false);
-  if (const ListCount* const unmet = asked.unmet())
-    co_return naming_regions(quorum_not_met(unmet->responded, unmet->enough, false), *placed.view,
-                             unmet->nodes);
-  co_return CaughtUp{std::move(contexts), asked.has_majorities(), std::move(archived)};
+  const Instant now = with.loop.clock().now();
+  policy.until = now + std::max(grace, now - began);
+  policy.done = [&] {
+    const auto is_replica = [&](const auto& sent) { return placed.replicas.contains(sent.node); };
+    return lookup != Lookup::all && std::ranges::all_of(round.fan_out.pending(), is_replica);
+  };
+  co_await round.fan_out.wait(policy);
+  CaughtUp caught_up{{}, round.has_majorities(), nullptr};
+  for (auto& [node, request, answer] : round.fan_out.take()) {
+    if (!answer) continue;
+    // Even with equal digests: it may know of a delete that other replicas lack.
+    caught_up.contexts.add(answer->context);
+    if (answer->archived) caught_up.archived = answer->archived;
+    if (!answer->object) continue;
+    Frame frame{std::move(answer->object->live), std::move(answer->context), {}};
+    AddressedFrame news{placed.arc, placed.data_key, std::move(frame), placed.view->epoch()};
+    const Status merged = co_await with.homes.apply(std::move(news));
+    if (!merged) co_return local_failure(merged.error());
+  }
+  co_return caught_up;
 }
 
 using Outcomes = Inbox<Outcome<CaughtUp>>;

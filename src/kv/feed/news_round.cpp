@@ -1,12 +1,13 @@
 #include "kv/feed/news_round.hpp"
 
-#include "kv/wire/call.hpp"
+#include "cluster/fan_out.hpp"
+#include "kv/feed/agreement.hpp"
+#include "kv/replica/replica_read.hpp"
 #include "runtime/coroutine.hpp"
-#include "runtime/inbox.hpp"
 
 #include <algorithm>
 #include <chrono>
-#include <optional>
+#include <functional>
 #include <utility>
 
 namespace ouro::kv {
@@ -18,39 +19,25 @@ constexpr Duration round_patience = 1s;
 // For replicas without which an arc has no majority. They may be far away, and behind a relay.
 constexpr Duration round_timeout = 3s;
 
-using Told = Result<std::vector<ArcNews>>;
-using AllTold = Inbox<std::pair<NodeId, Told>>;
-
-Task<void> ask(Collaborators with, FeedSource& source, NodeId node, ChangesOrder order,
-               Instant deadline, std::shared_ptr<AllTold> answers) {
-  Told answer = std::vector<ArcNews>();
-  if (node == with.self) {
-    answer = co_await source.changes(std::move(order), deadline);
-  } else {
-    answer = co_await call(with.loop.peers(), node, PeerLane::foreground, order, deadline);
-  }
-  answers->send({node, std::move(answer)});
-}
-
 }  // namespace
 
 Task<Result<NewsByArc>> ask_for_news(Collaborators with, FeedSource& source,
                                      std::shared_ptr<const cluster::View> view,
                                      ChangesOrder order) {
+  const ReplicaSelector holders = selector_for(with, *view, ReadDemand::every_holder);
   std::map<NodeId, std::vector<ArcTold>> plan;
   for (const ArcTold& arc : order.arcs)
     for (const NodeId node : watch_quorum(*view, arc.arc, order.n, with.self).replicas)
-      if (node == with.self || with.loop.peers().reachable(node)) plan[node].push_back(arc);
+      if (holders.is_available(node)) plan[node].push_back(arc);
   const std::vector<ArcTold> asked = std::exchange(order.arcs, {});
   order.epoch = view->epoch();
   order.arc_count = view->ring().arc_count();
-  const auto answers = std::make_shared<AllTold>(with.loop.clock());
   const Instant began = with.loop.clock().now();
-  const Instant deadline = began + round_timeout;
+  cluster::FanOut<std::vector<ArcNews>> fan_out(with.loop, with.nursery, with.self,
+                                                began + round_timeout);
   for (auto& [node, arcs] : plan) {
-    ChangesOrder part = order;
-    part.arcs = std::move(arcs);
-    with.nursery.spawn(ask(with, source, node, std::move(part), deadline, answers));
+    order.arcs = std::move(arcs);
+    fan_out.send(node, PeerLane::foreground, order, std::bind_front(&FeedSource::changes, &source));
   }
   NewsByArc news;
   const auto has_majority = [&](const ArcTold& arc) {
@@ -58,21 +45,31 @@ Task<Result<NewsByArc>> ask_for_news(Collaborators with, FeedSource& source,
     return found != news.end() &&
            found->second.size() >= watch_quorum(*view, arc.arc, order.n, with.self).votes;
   };
-  const auto is_stuck = [&](const auto& part) {
-    return with.watch.is_stuck(part.first, with.metadata);
+  const auto take_news = [&] {
+    if (fan_out.has_error(ErrorCode::stale_epoch)) return false;
+    for (auto& response : fan_out.take())
+      if (response.reply)
+        for (ArcNews& arc : *response.reply) news[arc.arc].push_back(std::move(arc));
+    return true;
   };
-  while (!plan.empty()) {
-    const bool suffices = std::ranges::all_of(asked, has_majority);
-    if (suffices && std::ranges::all_of(plan, is_stuck)) break;
-    const Instant until = suffices ? began + round_patience : deadline;
-    std::optional<std::pair<NodeId, Told>> response = co_await answers->next(until);
-    if (!response) break;
-    plan.erase(response->first);
-    Told& answer = response->second;
-    if (!answer && answer.error().code == ErrorCode::stale_epoch) co_return answer.error();
-    if (!answer) continue;
-    for (ArcNews& arc : *answer) news[arc.arc].push_back(std::move(arc));
-  }
+  cluster::WaitPolicy policy;
+  policy.done = [&] { return !take_news() || std::ranges::all_of(asked, has_majority); };
+  co_await fan_out.wait(policy);
+  const ReplicaSelector selector = selector_for(with, *view, ReadDemand::range);
+  // A slow node may still have the rows that the others have trimmed.
+  const auto lacks_rows = [&](const ArcTold& arc) {
+    const std::size_t votes = watch_quorum(*view, arc.arc, order.n, with.self).votes;
+    return has_majority(arc) && !agree(news.at(arc.arc), votes).lost.empty();
+  };
+  const auto is_awaited = [&](const auto& sent) {
+    return selector.is_prompt(sent.node) ||
+           (selector.is_available(sent.node) && std::ranges::any_of(asked, lacks_rows));
+  };
+  policy.done = [&] { return !take_news() || std::ranges::none_of(fan_out.pending(), is_awaited); };
+  policy.until = began + round_patience;
+  co_await fan_out.wait(policy);
+  if (fan_out.has_error(ErrorCode::stale_epoch))
+    co_return Error{ErrorCode::stale_epoch, "a replica knows a newer epoch"};
   co_return news;
 }
 

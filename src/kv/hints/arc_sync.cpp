@@ -1,18 +1,17 @@
 #include "kv/hints/arc_sync.hpp"
 
 #include "base/feature.hpp"
+#include "cluster/fan_out.hpp"
 #include "cluster/state/holder_sets.hpp"
 #include "kv/flow/epochs.hpp"
-#include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
-#include "runtime/inbox.hpp"
 #include "runtime/reply.hpp"
 #include "runtime/when_all.hpp"
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <optional>
-#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,8 +22,6 @@ namespace {
 constexpr Duration hint_poll_interval = std::chrono::milliseconds(250);
 /// The part of a holder's time that is left for its response.
 constexpr Duration arc_sync_reply_time = std::chrono::milliseconds(500);
-
-using HolderReplies = Inbox<std::pair<NodeId, Result<PendingArcs>>>;
 
 /// The arcs of `order` that are between two lists, or have changed their phase since its epoch.
 cluster::ArcBitmap moving_arcs(const cluster::View& view, const ArcSyncOrder& order) {
@@ -58,18 +55,6 @@ Task<void> note_lacking(Task<Lacking> waiting, cluster::ArcBitmap arcs, std::str
   const cluster::ArcBitmap level = arcs.without(lacking.arcs);
   pending.add(arcs.without(level),
               owner + (lacking.away ? " is unreachable" : " has not caught up yet"));
-}
-
-Task<Result<PendingArcs>> ask_holder(const HintService::Parts& parts, NodeId node,
-                                     ArcSyncOrder order, Instant deadline) {
-  if (node == parts.self) return pass_on_arcs(parts, std::move(order), deadline);
-  return call(parts.loop.peers(), node, PeerLane::foreground, order, deadline);
-}
-
-Task<void> send_holder_reply(Task<Result<PendingArcs>> asking, NodeId node,
-                             std::shared_ptr<HolderReplies> replies) {
-  Result<PendingArcs> reply = co_await std::move(asking);
-  replies->send({node, std::move(reply)});
 }
 
 }  // namespace
@@ -129,7 +114,7 @@ ArcSync::ArcSync(const HintService::Parts& parts, std::shared_ptr<const cluster:
 }
 
 Task<void> ArcSync::run(Round round, Instant deadline) {
-  const auto replies = std::make_shared<HolderReplies>(parts_.loop.clock());
+  cluster::FanOut<PendingArcs> fan_out(parts_.loop, parts_.nursery, parts_.self, deadline);
   std::map<NodeId, cluster::ArcBitmap> open;
   for (const auto& [node, held] : holders_) {
     if (round == Round::push && node != parts_.self) continue;
@@ -139,24 +124,16 @@ Task<void> ArcSync::run(Round round, Instant deadline) {
     order.to_all_owners = order.to_all_owners || round == Round::push;
     if (order.arcs.empty()) continue;
     open[node] = order.arcs;
-    parts_.nursery.spawn(
-        send_holder_reply(ask_holder(parts_, node, std::move(order), deadline), node, replies));
+    fan_out.send(node, PeerLane::foreground, std::move(order),
+                 std::bind_front(pass_on_arcs, std::cref(parts_)));
   }
-  const std::stop_callback wake(parts_.shutdown, [&replies] {
-    replies->send({NodeId{}, PendingArcs()});
-  });
-  while (!open.empty()) {
-    const auto next = co_await replies->next(deadline);
-    if (!next || next->first == NodeId{}) break;
-    const std::string from = view_->node(next->first)->name + ": ";
-    if (const Result<PendingArcs>& reply = next->second)
-      pending_.add(reply->arcs, from + reply->reason);
-    else
-      pending_.add(open[next->first], from + reply.error().message);
-    open.erase(next->first);
-  }
-  for (const auto& [node, arcs] : open)
-    pending_.add(arcs, view_->node(node)->name + " did not respond in time");
+  const cluster::WaitPolicy until_shutdown{.stop = parts_.shutdown};
+  co_await fan_out.wait(until_shutdown);
+  for (const auto& [node, request, reply] : fan_out.take())
+    pending_.add(reply ? reply->arcs : open[node],
+                 view_->node(node)->name + ": " + (reply ? reply->reason : reply.error().message));
+  for (const auto& late : fan_out.pending())
+    pending_.add(open[late.node], view_->node(late.node)->name + " did not respond in time");
 }
 
 }  // namespace ouro::kv

@@ -1,6 +1,7 @@
 #include "kv/hints/hint_service.hpp"
 
 #include "base/feature.hpp"
+#include "cluster/fan_out.hpp"
 #include "cluster/state/holder_sets.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/hints/arc_sync.hpp"
@@ -20,19 +21,6 @@ namespace {
 
 /// Of the time that a member has, for its answer to reach who asked.
 constexpr Duration answer_time = std::chrono::milliseconds(250);
-
-struct Answer {
-  NodeId node{};
-  Status status;
-};
-using Answers = Inbox<Answer>;
-
-Task<void> ask(Peers& peers, NodeId node, HintControl order, Instant deadline,
-               std::shared_ptr<Answers> answers) {
-  Answer answer{node, {}};
-  answer.status = co_await call(peers, node, PeerLane::foreground, order, deadline);
-  answers->send(std::move(answer));
-}
 
 Task<HintReport> report_of(const HintSender& sender) { co_return sender.report(); }
 
@@ -190,14 +178,10 @@ Task<Status> HintService::sync_owners(cluster::ArcBitmap arcs, NodeId without, E
 
 Task<Status> HintService::everywhere(HintControl order, std::set<NodeId> nodes, Instant deadline) {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  const auto answers = std::make_shared<Answers>(parts_.loop.clock());
-  std::size_t asked = 0;
-  for (const NodeId node : nodes) {
-    // Nobody keeps hints for itself.
-    if (node == parts_.self || node == order.target) continue;
-    parts_.nursery.spawn(ask(parts_.loop.peers(), node, order, deadline, answers));
-    ++asked;
-  }
+  cluster::FanOut<void> fan_out(parts_.loop, parts_.nursery, parts_.self, deadline);
+  for (const NodeId node : nodes)  // Nobody keeps hints for itself.
+    if (node != parts_.self && node != order.target)
+      fan_out.start(node, call(parts_.loop.peers(), node, PeerLane::foreground, order, deadline));
   Status first = co_await carry_out(order, deadline);
   std::string undone;
   const auto note = [&](NodeId at, const Status& status) {
@@ -206,17 +190,15 @@ Task<Status> HintService::everywhere(HintControl order, std::set<NodeId> nodes, 
               status.error().message + ")";
   };
   if (!first) note(parts_.self, first);
-  const Error shutting_down{ErrorCode::closed, "this node is shutting down: use another node"};
-  const std::stop_callback wake(parts_.shutdown, [&] {
-    answers->send({parts_.self, shutting_down});
-  });
-  for (; asked > 0; --asked) {
-    std::optional<Answer> answer = co_await answers->next(deadline);
-    if (!answer) break;
-    if (answer->node == parts_.self) co_return shutting_down;
-    if (answer->status) continue;
-    note(answer->node, answer->status);
-    if (first) first = std::move(answer->status);
+  const cluster::WaitPolicy until_shutdown{.stop = parts_.shutdown};
+  co_await fan_out.wait(until_shutdown);
+  const std::size_t asked = fan_out.pending().size();
+  if (asked > 0 && parts_.shutdown.stop_requested())
+    co_return Error{ErrorCode::closed, "this node is shutting down: use another node"};
+  for (const auto& [node, request, status] : fan_out.responses()) {
+    if (status) continue;
+    note(node, status);
+    if (first) first = status;
   }
   if (asked > 0 && first)
     first =

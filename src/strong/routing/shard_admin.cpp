@@ -1,7 +1,7 @@
 #include "strong/routing/shard_admin.hpp"
 
 #include "base/feature.hpp"
-#include "runtime/inbox.hpp"
+#include "cluster/fan_out.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -17,11 +17,9 @@ constexpr Duration admin_poll = std::chrono::milliseconds(50);
 /// A voter lags if it takes longer than this to get what its leader has.
 constexpr Duration lag_tolerance = std::chrono::milliseconds(500);
 
-using NodeReplies = Inbox<std::pair<NodeId, ShardReply>>;
-
-Task<void> collect_reply(NodeId node, Task<ShardReply> call, std::shared_ptr<NodeReplies> replies) {
+Task<Result<SharedBytes>> result_of(Task<ShardReply> call) {
   ShardReply reply = co_await std::move(call);
-  replies->send({node, std::move(reply)});
+  co_return std::move(reply.result);
 }
 
 /// Null unless the bucket has shards.
@@ -84,15 +82,14 @@ Task<Result<Epoch>> ShardAdmin::propose(const AdminRequest& request, cluster::Co
 // A node that has not answered by the deadline is left out.
 Task<ShardAdmin::Replies> ShardAdmin::ask_all(std::set<NodeId> nodes, Message request,
                                               Instant deadline) {
-  const auto inbox = std::make_shared<NodeReplies>(clock_);
+  const ShardEndpoint::Parts& parts = endpoint_.parts();
+  cluster::FanOut<SharedBytes> fan_out(parts.loop, nursery_, parts.self, deadline);
   for (const NodeId node : nodes)
-    nursery_.spawn(collect_reply(node, endpoint_.ask(node, request, deadline), inbox));
+    fan_out.start(node, result_of(endpoint_.ask(node, request, deadline)));
+  const cluster::WaitPolicy for_all;
+  co_await fan_out.wait(for_all);
   Replies replies;
-  while (replies.size() < nodes.size()) {
-    auto reply = co_await inbox->next(deadline);
-    if (!reply) break;
-    replies.insert(std::move(*reply));
-  }
+  for (auto& response : fan_out.take()) replies[response.node].result = std::move(response.reply);
   co_return replies;
 }
 

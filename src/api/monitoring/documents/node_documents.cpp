@@ -2,7 +2,7 @@
 
 #include "api/monitoring/documents/documents_json.hpp"
 #include "api/monitoring/documents/documents_wire.hpp"
-#include "runtime/inbox.hpp"
+#include "cluster/fan_out.hpp"
 #include "runtime/reply.hpp"
 
 #include <algorithm>
@@ -23,11 +23,6 @@ std::string_view words(ErrorCode code) {
 }
 
 }  // namespace
-
-class NodeDocuments::Answers : public Inbox<NodeDocument> {
- public:
-  using Inbox::Inbox;
-};
 
 void NodeDocuments::provide(std::string name, DocumentProvider provider) {
   providers_.insert_or_assign(std::move(name), std::move(provider));
@@ -61,60 +56,44 @@ Task<Result<std::string>> NodeDocuments::own(DocumentRequest request) const {
   co_return sum_documents(parts);
 }
 
-Task<void> NodeDocuments::ask_here(DocumentRequest request, std::string name,
-                                   std::shared_ptr<Answers> answers) const {
-  Result<std::string> text = co_await own(std::move(request));
-  NodeDocument document{std::move(name), parts_.loop.clock().wall(), {}, {}, {}};
-  if (text)
-    document.text = std::move(*text);
-  else
-    document.error = text.error().message;
-  answers->send(std::move(document));
-}
-
-Task<void> NodeDocuments::ask(cluster::Node node, DocumentRequest request, Instant deadline,
-                              std::shared_ptr<Answers> answers) const {
-  Message message = encode_document_request(request);
+Task<Result<NodeDocument>> NodeDocuments::ask(cluster::Node node, DocumentRequest request,
+                                              Instant deadline) const {
   Clock& clock = parts_.loop.clock();
+  if (node.id == parts_.self) {
+    Result<std::string> text = co_await own(std::move(request));
+    if (!text) co_return NodeDocument{node.name, clock.wall(), {}, text.error().message, {}};
+    co_return NodeDocument{node.name, clock.wall(), std::move(*text), {}, {}};
+  }
+  if (!parts_.loop.peers().reachable(node.id)) co_return Error{ErrorCode::unreachable, {}};
+  Message message = encode_document_request(request);
   const Instant began = clock.now();
   const auto reply = co_await parts_.loop.peers().call(node.id, PeerLane::foreground,
                                                        std::move(message), deadline);
-  NodeDocument document{std::move(node.name), 0, {}, {}, {}};
-  if (reply) {
-    document = decode_document(std::move(document.node), *reply);
-    const auto answered = std::chrono::microseconds(document.as_of);
-    document.clock_ahead =
-        answered - std::chrono::microseconds(clock.wall()) + (clock.now() - began) / 2;
-  } else {
-    document.error = words(reply.error().code);
-  }
-  answers->send(std::move(document));
+  if (!reply) co_return reply.error();
+  NodeDocument document = decode_document(std::move(node.name), *reply);
+  const auto answered = std::chrono::microseconds(document.as_of);
+  document.clock_ahead =
+      answered - std::chrono::microseconds(clock.wall()) + (clock.now() - began) / 2;
+  co_return document;
 }
 
 Task<std::vector<NodeDocument>> NodeDocuments::of_all(DocumentRequest request, std::string only,
                                                       Duration patience) const {
-  const auto answers = std::make_shared<Answers>(parts_.loop.clock());
   const Instant deadline = parts_.loop.clock().now() + patience;
+  cluster::FanOut<NodeDocument> fan_out(parts_.loop, parts_.nursery, parts_.self, deadline);
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   std::vector<NodeDocument> documents;
-  std::size_t awaited = 0;
   for (const cluster::Node& node : view->nodes()) {
     if (!only.empty() && node.name != only) continue;
-    const bool here = node.id == parts_.self;
-    const bool asked = here || parts_.loop.peers().reachable(node.id);
-    const std::string_view yet = words(asked ? ErrorCode::timeout : ErrorCode::unreachable);
-    documents.push_back({node.name, 0, {}, std::string(yet), {}});
-    if (here)
-      parts_.nursery.spawn(ask_here(request, node.name, answers));
-    else if (asked)
-      parts_.nursery.spawn(ask(node, request, deadline, answers));
-    if (asked) ++awaited;
+    documents.push_back({node.name, 0, {}, {}, {}});
+    fan_out.start(node.id, ask(node, request, deadline));
   }
-  while (awaited > 0) {
-    std::optional<NodeDocument> answer = co_await answers->next(deadline);
-    if (!answer) break;
-    --awaited;
-    *std::ranges::find(documents, answer->node, &NodeDocument::node) = std::move(*answer);
+  auto responses = co_await fan_out.collect();
+  for (auto& [node, place, document] : responses) {
+    if (document)
+      documents[place] = std::move(*document);
+    else
+      documents[place].error = words(document.error().code);
   }
   co_return documents;
 }

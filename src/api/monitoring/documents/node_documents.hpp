@@ -63,14 +63,10 @@ class NodeDocuments {
   Task<Message> answer(Message request) const;
 
  private:
-  class Answers;
-
   const DocumentProvider* find(std::string_view name) const;
   Task<std::string> part(const DocumentProvider& provider, DocumentRequest request) const;
-  Task<void> ask_here(DocumentRequest request, std::string name,
-                      std::shared_ptr<Answers> answers) const;
-  Task<void> ask(cluster::Node node, DocumentRequest request, Instant deadline,
-                 std::shared_ptr<Answers> answers) const;
+  Task<Result<NodeDocument>> ask(cluster::Node node, DocumentRequest request,
+                                 Instant deadline) const;
 
   Parts parts_;
   std::map<std::string, DocumentProvider, std::less<>> providers_;

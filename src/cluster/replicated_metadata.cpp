@@ -10,7 +10,7 @@
 #include "cluster/state/state_view.hpp"
 #include "runtime/bulk_call.hpp"
 #include "runtime/coroutine.hpp"
-#include "runtime/inbox.hpp"
+#include "runtime/when_all.hpp"
 
 #include <algorithm>
 #include <array>
@@ -115,6 +115,12 @@ class StripedView {
   static constexpr unsigned stripe_count = 16;
   std::array<std::shared_ptr<const View>, stripe_count> stripes_;
 };
+
+// A node that misses the announcement learns of the epoch from the log.
+Task<void> announce_to(Peers& peers, NodeId node, Epoch epoch, Instant deadline) {
+  const ReachRequest request{epoch};
+  static_cast<void>(co_await call(peers, node, PeerLane::control, request, deadline));
+}
 
 }  // namespace
 
@@ -528,21 +534,11 @@ Task<Result<Epoch>> ReplicatedMetadata::ask_applied(NodeId node, Epoch epoch, In
 Task<void> ReplicatedMetadata::announce(Epoch epoch, Instant deadline) {
   const std::shared_ptr<const State> known = state();
   Loop& loop = impl_->parts.loop;
-  const auto replies = std::make_shared<Inbox<bool>>(loop.clock());
-  // A call may end after this coroutine.
-  const auto on_reply = [weak = std::weak_ptr(replies)](const Result<Message>& reply) {
-    if (const auto inbox = weak.lock()) inbox->send(reply.has_value());
-  };
-  std::size_t pending = 0;
-  for (const auto& [id, other] : known->members) {
-    if (id == impl_->parts.self || other.lost || !loop.peers().reachable(id)) continue;
-    loop.peers().send(id, PeerLane::control, encode(ReachRequest{epoch}), deadline, on_reply);
-    ++pending;
-  }
-  for (; pending > 0; --pending) {
-    const std::optional<bool> replied = co_await replies->next(deadline);
-    if (!replied.has_value()) break;
-  }
+  std::vector<Task<void>> calls;
+  for (const auto& [id, other] : known->members)
+    if (id != impl_->parts.self && !other.lost && loop.peers().reachable(id))
+      calls.push_back(announce_to(loop.peers(), id, epoch, deadline));
+  co_await when_all(loop.clock(), std::move(calls));
 }
 
 raft::Members first_members(const State& founding) {

@@ -2,9 +2,9 @@
 
 #include "base/feature.hpp"
 #include "base/fields.hpp"
+#include "cluster/fan_out.hpp"
 #include "cluster/state/state.hpp"
 #include "kv/flow/governor.hpp"
-#include "runtime/inbox.hpp"
 #include "runtime/on_lane.hpp"
 
 #include <algorithm>
@@ -184,22 +184,14 @@ ArcSizes::Latest ArcSizes::latest() {
   return {known_, outdated};
 }
 
-/// Of a node that does not answer well nothing is known: others have the same arcs.
-Task<void> ArcSizes::ask(NodeId node, bool fresh, Instant deadline,
-                         std::shared_ptr<Reports> answers) {
+Task<Result<SizeReport>> ArcSizes::ask(NodeId node, bool fresh, Instant deadline) {
   const bool with_progress = parts_.metadata.view()->supports(Feature::range_streams);
-  SizeReport report;
-  report.measured = false;
-  if (node == parts_.self) {
-    report = co_await own(fresh, with_progress);
-  } else {
-    Message request = encode_report_request(fresh, with_progress);
-    const auto reply =
-        co_await parts_.loop.peers().call(node, PeerLane::control, std::move(request), deadline);
-    Result<SizeReport> told = reply ? decode_report(*reply) : Result<SizeReport>(reply.error());
-    if (told) report = std::move(*told);
-  }
-  answers->send({node, std::move(report)});
+  if (node == parts_.self) co_return co_await own(fresh, with_progress);
+  Message request = encode_report_request(fresh, with_progress);
+  const auto reply =
+      co_await parts_.loop.peers().call(node, PeerLane::control, std::move(request), deadline);
+  if (!reply) co_return reply.error();
+  co_return decode_report(*reply);
 }
 
 Task<cluster::PlanKnowledge> ArcSizes::of_cluster(Instant deadline, bool fresh) {
@@ -207,23 +199,20 @@ Task<cluster::PlanKnowledge> ArcSizes::of_cluster(Instant deadline, bool fresh) 
   const std::uint32_t arc_count = view->ring().arc_count();
   cluster::PlanKnowledge all;
   all.key_cost = Governor::streamed_item_cost;
-  const auto answers = std::make_shared<Reports>(parts_.loop.clock());
-  std::size_t asked = 0;
+  cluster::FanOut<SizeReport> fan_out(parts_.loop, nursery_, parts_.self, deadline);
   for (const cluster::Node& node : view->nodes()) {
     all.unmeasured.insert(node.id);
-    if (node.id != parts_.self && !parts_.loop.peers().reachable(node.id)) continue;
-    ++asked;
-    nursery_.spawn(ask(node.id, fresh, deadline, answers));
+    if (node.id == parts_.self || parts_.loop.peers().reachable(node.id))
+      fan_out.start(node.id, ask(node.id, fresh, deadline));
   }
-  for (; asked > 0; --asked) {
-    const auto answer = co_await answers->next(deadline);
-    if (!answer) break;
-    const SizeReport& report = answer->second;
-    keep_largest(all.sizes, report.bytes, arc_count);
-    keep_largest(all.keys, report.keys, arc_count);
-    if (report.measured) all.unmeasured.erase(answer->first);
-    if (report.progress) all.progress[answer->first] = *report.progress;
-    if (report.rate.limit != 0) all.rates[answer->first] = report.rate;
+  const auto responses = co_await fan_out.collect();
+  for (const auto& [node, request, report] : responses) {
+    if (!report) continue;  // other nodes have the same arcs
+    keep_largest(all.sizes, report->bytes, arc_count);
+    keep_largest(all.keys, report->keys, arc_count);
+    if (report->measured) all.unmeasured.erase(node);
+    if (report->progress) all.progress[node] = *report->progress;
+    if (report->rate.limit != 0) all.rates[node] = report->rate;
   }
   co_return all;
 }

@@ -27,11 +27,6 @@
 #include <utility>
 #include <vector>
 
-namespace ouro {
-template <class Message>
-class Inbox;
-}
-
 namespace ouro::kv {
 
 /// What one node contributes to a plan's estimate.
@@ -86,7 +81,6 @@ class ArcSizes {
   Task<cluster::PlanKnowledge> of_cluster(Instant deadline, bool fresh);
 
  private:
-  using Reports = Inbox<std::pair<NodeId, SizeReport>>;
   /// Further requests get the previous measurement at once.
   static constexpr std::size_t waiters_max = 64;
 
@@ -94,7 +88,7 @@ class ArcSizes {
   /// Returns whether the last measurement is older.
   bool renew_if_older(Duration age);
   Task<void> renew(LoopSemaphore::Permit permit);
-  Task<void> ask(NodeId node, bool fresh, Instant deadline, std::shared_ptr<Reports> answers);
+  Task<Result<SizeReport>> ask(NodeId node, bool fresh, Instant deadline);
 
   Parts parts_;
   ArcMeasurement known_;

@@ -3,13 +3,14 @@
 #include "base/base64.hpp"
 #include "base/coding.hpp"
 #include "base/feature.hpp"
+#include "cluster/fan_out.hpp"
 #include "kv/backup/bucket_names.hpp"
 #include "kv/backup/bucket_selection.hpp"
 #include "kv/backup/range_walk.hpp"
 #include "kv/flow/epochs.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
-#include "kv/scan/fan_out.hpp"
+#include "kv/replica/replica_read.hpp"
 #include "kv/scan/lister.hpp"
 #include "kv/scan/page_wire.hpp"
 #include "kv/scan/silent_arcs.hpp"
@@ -21,6 +22,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -50,7 +52,8 @@ class MissedNodes {
 
   /// Whether to ask the node. One that is unreachable is missed from now on.
   bool usable(NodeId node) {
-    if (node != with_.self && !with_.loop.peers().reachable(node)) add(node);
+    const std::shared_ptr<const cluster::View> view = with_.metadata.view();
+    if (!selector_for(with_, *view, ReadDemand::every_holder).is_available(node)) add(node);
     return !silent_.contains(node);
   }
 
@@ -258,37 +261,45 @@ class WindowRead {
   }
 
   Task<std::optional<Failure>> ask(Plan plan, PageOrder order) {
-    const std::array abort_on{ErrorCode::stale_epoch};
-    FanOut<PageOrder> fan_out(parts_.with, parts_.source, request_.deadline, backup_peer_timeout);
+    const Collaborators& with = parts_.with;
+    const Instant until =
+        std::min(request_.deadline, with.loop.clock().now() + backup_peer_timeout);
+    cluster::FanOut<Page> fan_out(with.loop, with.nursery, with.self, until);
+    const auto here = [this](PageOrder part, Instant deadline) {
+      return parts_.source.read(std::move(part), deadline);
+    };
     for (const auto& [node, groups] : plan) {
       order.arcs.clear();
       for (const ArcId group : groups)
         if (order.arcs.empty() || order.arcs.back() != group.arc) order.arcs.push_back(group.arc);
       if (order.all_buckets && !order.kept) order.groups = groups;
-      fan_out.send(node, order);
+      fan_out.send(node, PeerLane::bulk, order, here);
     }
-    auto responses = co_await fan_out.collect(abort_on);
-    for (auto& [node, page] : responses.pages) {
-      const std::size_t arcs = page.arcs.size();
-      if (!window_.add(plan[node], std::move(page), !order.kept, selection_))
-        missed_.add(node);
-      else if (!order.kept)
-        for (std::size_t i = 0; i < arcs; ++i) read_.emplace(node, plan[node][i]);
-    }
-    for (const auto& [node, error] : responses.failed) {
-      if (error.code != ErrorCode::corruption || order.kept)
+    cluster::WaitPolicy policy;
+    policy.done = [&fan_out] { return fan_out.has_error(ErrorCode::stale_epoch); };
+    co_await fan_out.wait(policy);
+    if (policy.done())
+      co_return backup_failure(FailureCode::stale_epoch,
+                               "the cluster changed while the range was read: try again");
+    for (auto& [node, request, page] : fan_out.finish()) {
+      if (page)
+        add_page(node, plan[node], std::move(*page), !order.kept);
+      else if (page.error().code != ErrorCode::corruption || order.kept)
         missed_.add(node);
       else if (plan[node].size() == 1)
         missed_.add_partly(node);
       else
         corrupt_.push_back(node);
     }
-    if (responses.aborted)
-      co_return backup_failure(FailureCode::stale_epoch,
-                               "the cluster changed while the range was read: try again");
     // The request's own deadline says nothing about the nodes.
     if (parts_.with.loop.clock().now() >= request_.deadline) co_return too_late(0, 1, false);
     co_return std::nullopt;
+  }
+
+  void add_page(NodeId node, const std::vector<ArcId>& asked, Page page, bool from_replica) {
+    const std::size_t arcs = page.arcs.size();
+    if (!window_.add(asked, std::move(page), from_replica, selection_)) return missed_.add(node);
+    for (std::size_t i = 0; from_replica && i < arcs; ++i) read_.emplace(node, asked[i]);
   }
 
   /// A node under repair rejects a whole request if it is rebuilding one of the groups. It is then

@@ -61,6 +61,8 @@ suites += {'kv': [
     'peer_watch_test.cpp',
     'read_quorum_test.cpp',
     'read_scope_test.cpp',
+    'replica_selector_test.cpp',
+    'fan_out_test.cpp',
     'record_test.cpp',
     'region_queue_test.cpp',
     'repair/anti_entropy_test.cpp',

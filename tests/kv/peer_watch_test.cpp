@@ -64,6 +64,28 @@ TEST_CASE("a peer that answers nothing for seconds is not asked any more, until 
   CHECK_FALSE(watch.mute(peer));
 }
 
+TEST_CASE("a node is slow for pages only if another one is much quicker, and not for ever") {
+  sim::Scheduler scheduler{1};
+  const sim::SimClock clock(scheduler, sim::outside);
+  PeerWatch watch(clock);
+  constexpr NodeId self{1}, peer{2};
+  const auto read_page = [&](NodeId node, Duration time) {
+    scheduler.run_for(5s);
+    PeerWatch::Call call(watch, node, CallKind::page);
+    scheduler.run_for(time);
+    call.answered();
+  };
+  read_page(self, 300ms);
+  read_page(peer, 400ms);
+  CHECK_FALSE(watch.slow_for_pages(peer));
+  read_page(self, 2ms);
+  read_page(peer, 400ms);
+  CHECK(watch.slow_for_pages(peer));
+  CHECK(watch.expected(peer) == Duration());
+  scheduler.run_for(10s);
+  CHECK_FALSE(watch.slow_for_pages(peer));
+}
+
 TEST_CASE("a read that failed counts as a slow one") {
   const Instant now{1h};
   PeerRecord peer = steady(1ms, now);

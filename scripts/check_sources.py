@@ -21,7 +21,6 @@ SPREAD_CLASSES = {
     "src/cluster/swim": {"Swim"},
     "src/kv/model": {"DotSet"},
     "src/kv/repair": {"ArcScrub"},
-    "src/kv/scan": {"ListPath"},
     "src/kv/transfer": {"TransferReceiver"},
     "src/raft": {"Core"},
 }

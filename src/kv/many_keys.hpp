@@ -10,6 +10,7 @@
 #include "kv/replica/part.hpp"
 #include "kv/scan/list_path.hpp"
 #include "kv/scan/page_source.hpp"
+#include "kv/scan/query_path.hpp"
 
 namespace ouro::kv {
 
@@ -24,6 +25,7 @@ class ManyKeys {
     Lane& lane;             ///< Runs jobs concurrently, in any order.
     std::uint64_t run = 0;  ///< Names this loop in this run of the node. Not 0.
     const HintReader& hints;
+    Boot boot = 0;
   };
   explicit ManyKeys(Parts parts)
       : source_({parts.db,
@@ -34,8 +36,9 @@ class ManyKeys {
                  {},
                  &parts.with.reader.rebuilding()}),
         batches_(parts.with.loop.clock(), parts.with.nursery, parts.with.loop.queue()),
-        surveyor_({parts.with, parts.db, parts.lane, parts.hints}),
-        lists_({parts.with, source_}, parts.coordinator, batches_, surveyor_),
+        surveyor_({parts.with, parts.db, parts.lane, parts.hints, parts.boot}),
+        lists_({parts.with, source_, batches_, surveyor_, page_permits_}, parts.coordinator),
+        queries_({parts.with, source_, batches_, surveyor_, page_permits_}),
         changes_({parts.db, parts.lane, parts.with.metadata, parts.with.loop.clock(),
                   parts.with.self, parts.run, &parts.with.homes}),
         watches_(parts.with, changes_, source_, parts.coordinator),
@@ -43,7 +46,7 @@ class ManyKeys {
 
   Batcher& batcher() { return batches_; }
   Lister& lister() { return lists_; }
-  Querier& querier() { return lists_; }
+  Querier& querier() { return queries_; }
   Watcher& watcher() { return watches_; }
   BackupPath& backup_source() { return backups_; }
   PageSource& page_source() { return source_; }
@@ -57,7 +60,9 @@ class ManyKeys {
   PageSource source_;
   BatchPath batches_;
   Surveyor surveyor_;
+  LoopSemaphore page_permits_{long_pages_at_once * long_page_permits, waiting_pages_max};
   ListPath lists_;
+  QueryPath queries_;
   FeedSource changes_;
   WatchPath watches_;
   BackupPath backups_;

@@ -232,8 +232,8 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
   const kv::RepairCollaborators with{{core, *hints}, *repair_homes};
   store = std::make_unique<kv::Store>(with, tracer);
   const std::uint64_t run = (std::uint64_t{parts_.self.boot} + 1) * parts_.map.loops + index;
-  many = std::make_unique<kv::ManyKeys>(
-      kv::ManyKeys::Parts{with, *store, parts_.db, parts_.list_lane, run, hints->reader()});
+  many = std::make_unique<kv::ManyKeys>(kv::ManyKeys::Parts{
+      with, *store, parts_.db, parts_.list_lane, run, hints->reader(), parts_.self.boot});
   outages = std::make_unique<kv::OutageMonitor>(core, many->surveyor());
   store->set_outage_monitor(*outages);
   repair_door = std::make_unique<kv::RepairDoor>(with, node_repair);

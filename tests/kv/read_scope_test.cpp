@@ -77,8 +77,6 @@ struct Regions {
   cluster::BucketProperties bucket = view->bucket("b");
 };
 
-bool everybody(NodeId) { return true; }
-
 const Dot old_dot = dot(n0, 1), new_dot = dot(n0, 2);
 
 std::vector<ReadReplica> two_lists() {
@@ -149,22 +147,27 @@ TEST_CASE("an unconfirmed replica needs the witnesses of its own list only") {
   CHECK(read.state() == ReadState::waiting);
 }
 
+static Coverage coverage_on(NodeId self, const Regions& t, NodeId down = {}) {
+  return Coverage(ReplicaSelector(self, ReadDemand::range, [self, &t, down](NodeId node) {
+    return PeerStatus{.reachable = node != down, .remote = !t.view->same_region(node, self)};
+  }));
+}
+
 TEST_CASE("a global scan prefers the replicas of its own region, unless they are down") {
   const Regions t;
   const ScanQuorums quorums = t.scan(0, Scope::global, u2);
-  CHECK(Coverage(u2, t.view).choose(quorums, everybody) == Nodes{u2, u1, e1});
-  const auto not_u1 = [](NodeId node) { return node != u1; };
-  CHECK(Coverage(u2, t.view).choose(quorums, not_u1) == Nodes{u2, e1, e2});
+  CHECK(coverage_on(u2, t).choose(quorums) == Nodes{u2, u1, e1});
+  CHECK(coverage_on(u2, t, u1).choose(quorums) == Nodes{u2, e1, e2});
 }
 
 TEST_CASE("a scan with the scope each fails without one region, and names it") {
   const Regions t;
   const auto quorums = [&](ring::Arc arc) { return t.scan(arc, Scope::each, e1); };
-  Coverage coverage(e1, t.view);
-  CHECK(coverage.choose(quorums(0), everybody) == Nodes{e1, e2, u1, u2});
+  Coverage coverage = coverage_on(e1, t);
+  CHECK(coverage.choose(quorums(0)) == Nodes{e1, e2, u1, u2});
   coverage.failed(e3);
   coverage.failed(u1);
-  CHECK(coverage.choose(quorums(0), everybody).empty());
+  CHECK(coverage.choose(quorums(0)).empty());
   const std::string text =
       silent_arcs(*t.view, quorums, [&](NodeId node) { return !coverage.has_failed(node); });
   CHECK(text.starts_with("region us: too few replicas responded for 16 of 16 arcs"));

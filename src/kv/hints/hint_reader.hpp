@@ -84,6 +84,9 @@ class HintReader {
   std::uint64_t bytes() const { return static_cast<std::uint64_t>(bytes_.load()); }
   /// Whether there may be any. Who tells others that there is none has made sure that none comes.
   bool any() const { return kept_.load() > 0; }
+  /// Counts a hint that is about to be stored. Call it while changed() makes any() true.
+  void note_arrival() { arrivals_.fetch_add(1); }
+  [[nodiscard]] std::uint64_t arrivals() const { return arrivals_.load(); }
   /// Whether some of them are for `target`: until it has them its answers may be old ones.
   bool keeps_for(NodeId target) const;
 
@@ -98,6 +101,7 @@ class HintReader {
   Lane& bulk_;
   std::atomic<std::int64_t> kept_ = 0;
   std::atomic<std::int64_t> bytes_ = 0;
+  std::atomic<std::uint64_t> arrivals_ = 0;
   mutable std::mutex targets_mutex_;
   std::map<NodeId, std::int64_t> targets_;  // none with 0
   Semaphore disk_queue_{lane_queue_max};

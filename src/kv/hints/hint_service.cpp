@@ -73,6 +73,7 @@ Task<Status> HintService::keep(Hint hint) {
   if (parts_.metadata.view()->supports(Feature::merged_hints)) hint = mergeable(std::move(hint));
   const std::string data_key = hint.data_key;
   parts_.reader.changed(1);
+  parts_.reader.note_arrival();
   Status kept =
       Error{ErrorCode::denied, "this node is leaving or has not joined yet: use another node"};
   if (parts_.metadata.view()->stays(parts_.self)) kept = check_may_keep(*key, data_key);

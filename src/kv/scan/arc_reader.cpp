@@ -4,15 +4,15 @@
 #include "kv/hints/fallback_choice.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/read_scope.hpp"
-#include "kv/scan/fan_out.hpp"
+#include "kv/replica/replica_read.hpp"
 #include "kv/scan/list_items.hpp"
+#include "kv/scan/page_requests.hpp"
 #include "kv/scan/silent_arcs.hpp"
 #include "kv/scan/unmerged_keys.hpp"
 #include "kv/scan/wanted_keys.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
-#include <array>
 #include <map>
 #include <set>
 #include <utility>
@@ -74,7 +74,7 @@ struct ArcReader::Window {
   }
 
   /// Whom to ask for what. Empty: everybody needed has told, or too few are left for the first arc.
-  Plan plan(Coverage& coverage, const Reachable& reachable, bool make_do) {
+  Plan plan(Coverage& coverage, bool make_do) {
     Plan plan;
     for (auto arc = arcs.begin(); arc != arcs.end(); ++arc) {
       for (ScanQuorum& quorum : arc->open) {
@@ -83,7 +83,7 @@ struct ArcReader::Window {
         arc->short_of = true;
       }
       if (arc->missing() == 0) continue;
-      const std::vector<NodeId> nodes = coverage.choose(arc->open, reachable);
+      const std::vector<NodeId> nodes = coverage.choose(arc->open);
       if (nodes.empty()) {
         arcs.erase(std::next(arc, arc == arcs.begin() ? 1 : 0), arcs.end());
         break;
@@ -130,40 +130,52 @@ struct ArcReader::Window {
   }
 };
 
+ArcReader::ArcReader(Parts parts, Terms terms, ReplicaSurvey survey)
+    : parts_(parts),
+      terms_(terms),
+      coverage_(coverage_for(parts_.with, parts.with.metadata.view(), std::move(survey))) {}
+
 // Asks until enough replicas of each arc have told, and lets go the arcs that must wait.
 template <class Order>
 Task<std::optional<Failure>> ArcReader::fill(Window& window, const Order& order, Instant deadline) {
-  const std::array abort_on{ErrorCode::stale_epoch};
-  Clock& clock = parts_.with.loop.clock();
-  const auto reachable = [this](NodeId node) { return parts_.with.serves_pages(node); };
+  const Collaborators& with = parts_.with;
+  cluster::FanOut<Page> fan_out(with.loop, with.nursery, with.self, deadline);
+  std::vector<std::vector<ring::Arc>> asked;  // by request
+  coverage_.selector().refresh();
   while (!window.complete()) {
     const Window::Wanted& first = window.arcs.front();
     const std::size_t needed = first.told.size() + first.missing();
-    if (clock.now() >= deadline)
+    if (with.loop.clock().now() >= deadline) {
+      for (const auto& late : fan_out.pending()) coverage_.failed(late.node);
       co_return (coverage_.waits_for_slow() ? quorum_not_met : too_late)(first.told.size(), needed,
                                                                          false);
-    Window::Plan plan = window.plan(coverage_, reachable, terms_.make_do);
-    if (plan.empty() && !window.complete() && coverage_.wait_for_slow(reachable)) continue;
-    if (plan.empty() && !window.complete())
+    }
+    Window::Plan plan = window.plan(coverage_, terms_.make_do);
+    if (window.complete()) break;
+    if (plan.empty() && coverage_.wait_for_slow()) continue;
+    if (plan.empty())
       co_return coverage_.overload().value_or(quorum_not_met(first.told.size(), needed, false));
-    FanOut<Order> fan_out(parts_.with, parts_.source, deadline,
-                          coverage_.waits_for_slow() ? deadline - clock.now() : page_failover_time);
-    // One of them brings the values: this node, or else one of its region, if it is among them.
-    NodeId bearer = parts_.with.self;
-    if (!plan.contains(bearer) && !plan.empty()) {
-      const auto is_near = [this](const auto& part) { return coverage_.is_near(part.first); };
-      const auto near = std::ranges::find_if(plan, is_near);
-      bearer = (near != plan.end() ? near : plan.begin())->first;
+    std::vector<NodeId> nodes;
+    for (const auto& [node, arcs] : plan) nodes.push_back(node);
+    const NodeId bearer = coverage_.selector().order(nodes).front();  // brings the values
+    for (auto& [node, arcs] : plan) {
+      for (const auto& sent : fan_out.pending())
+        if (sent.node == node)
+          std::erase_if(arcs, [&](ring::Arc arc) {
+            return std::ranges::binary_search(asked[sent.request], arc);
+          });
+      if (arcs.empty()) continue;
+      fan_out.start(node, request_page(with, parts_.source, node,
+                                       part_of(order, arcs, node == bearer), deadline));
+      asked.push_back(std::move(arcs));
     }
-    for (const auto& [node, arcs] : plan) fan_out.send(node, part_of(order, arcs, node == bearer));
-    auto responses = co_await fan_out.collect(abort_on);
-    for (auto& [node, page] : responses.pages)
-      if (!window.take(node, plan[node], std::move(page))) coverage_.failed(node);
-    for (const auto& [node, error] : responses.failed) {
-      coverage_.failed(node, error);
-      if (error.code == ErrorCode::corruption) corruption_ = error.message;
+    auto responses = co_await await_pages(fan_out, coverage_);
+    for (auto& [node, request, page] : responses) {
+      if (page && !window.take(node, asked[request], std::move(*page))) coverage_.failed(node);
+      if (page) continue;
+      if (page.error().code == ErrorCode::stale_epoch) co_return cluster_changed_during_scan();
+      if (page.error().code == ErrorCode::corruption) corruption_ = page.error().message;
     }
-    if (responses.aborted) co_return cluster_changed_during_scan();
   }
   co_return std::nullopt;
 }
@@ -188,10 +200,11 @@ Task<Outcome<ArcReader::Attempt>> ArcReader::read_once(std::shared_ptr<const clu
   };
   Window window(order.arcs, quorums);
   std::optional<Failure> failure = co_await fill(window, order, deadline);
+  const ReplicaSelector holders = selector_for(parts_.with, *view, ReadDemand::every_holder);
   const auto there = [&](NodeId node) {
     const cluster::Node* const known = view->node(node);
     const bool lost = known != nullptr && known->lost;
-    return node == parts_.with.self || (!lost && parts_.with.loop.peers().reachable(node));
+    return node == parts_.with.self || (!lost && holders.is_available(node));
   };
   if (!failure && terms_.kept && window.leaves_out(there)) failure = quorum_not_met(0, 1, false);
   if (failure && failure->code == FailureCode::quorum_not_met) {
@@ -229,6 +242,9 @@ Task<Outcome<ArcReader::Attempt>> ArcReader::merge_window(Window& window, bool b
   std::vector<MergedArc> merged;
   for (Window::Wanted& arc : window.arcs) {
     if (arc.told.empty()) arc.told.emplace_back().arc = arc.arc;  // nobody is there
+    if (records)
+      if (const Status split = split_differing_records(arc.told); !split)
+        co_return local_failure(split.error());
     merged.push_back(merge_pages(std::move(arc.told), backwards));
     std::vector<MergedKey>& keys = merged.back().keys;
     if (!records || std::ranges::none_of(keys, &MergedKey::diverged)) continue;
@@ -251,6 +267,8 @@ Task<Outcome<ArcReader::Attempt>> ArcReader::merge_window(Window& window, bool b
 // told.
 Task<bool> ArcReader::add_kept(Window& window, const cluster::View& view, PageOrder order,
                                Instant deadline) {
+  const Collaborators& with = parts_.with;
+  const ReplicaSelector holders = selector_for(with, view, ReadDemand::every_holder);
   Window::Plan plan;
   for (const Window::Wanted& arc : window.arcs) {
     if (!arc.short_of) continue;
@@ -261,20 +279,19 @@ Task<bool> ArcReader::add_kept(Window& window, const cluster::View& view, PageOr
     std::set<cluster::RegionId> regions;
     for (const ScanQuorum& quorum : quorums)
       for (const NodeId replica : quorum.replicas) regions.insert(view.region_of(replica));
-    for (const cluster::RegionId region : regions) {
-      for (const NodeId node : hint_sources(view, id, region))
-        if (node == parts_.with.self || parts_.with.loop.peers().reachable(node))
-          plan[node].push_back(arc.arc);
-    }
+    for (const cluster::RegionId region : regions)
+      for (const NodeId node : holders.available(hint_sources(view, id, region)))
+        plan[node].push_back(arc.arc);
   }
   order.kept = true;
-  FanOut<PageOrder> fan_out(parts_.with, parts_.source, deadline);
-  for (const auto& [node, arcs] : plan) fan_out.send(node, part_of(order, arcs, true));
-  const std::span<const ErrorCode> never_abort;
-  auto responses = co_await fan_out.collect(never_abort);
-  bool all = responses.failed.empty();
-  for (auto& [node, page] : responses.pages)
-    all = window.take(node, plan[node], std::move(page)) && all;
+  const Instant until = std::min(deadline, with.loop.clock().now() + page_failover_time);
+  cluster::FanOut<Page> fan_out(with.loop, with.nursery, with.self, until);
+  for (const auto& [node, arcs] : plan)
+    fan_out.start(node, request_page(with, parts_.source, node, part_of(order, arcs, true), until));
+  auto responses = co_await fan_out.collect();
+  bool all = true;
+  for (auto& [node, request, page] : responses)
+    all = page && window.take(node, plan[node], std::move(*page)) && all;
   co_return all;
 }
 

@@ -34,10 +34,9 @@ class ArcReader {
     return {{cluster::Access::read, majority_of_each, 0U, cluster::Scope::local}};
   }
 
-  ArcReader(Parts parts, Terms terms, ReplicaSurvey survey = {})
-      : parts_(parts),
-        terms_(terms),
-        coverage_(parts.with.self, parts.with.metadata.view(), std::move(survey)) {}
+  ArcReader(Parts parts, Terms terms, ReplicaSurvey survey = {});
+  ArcReader(const ArcReader&) = delete;  // its coverage borrows its parts
+  ArcReader& operator=(const ArcReader&) = delete;
 
   /// Has it made do with fewer anywhere?
   bool made_do() const { return made_do_; }

@@ -70,8 +70,10 @@ void fields(auto& io, BacklogQuery& v) {
   io(at_most(v.bucket, bucket_size_max), v.generation, v.token,
      at_most(v.ignored, backlog_nodes_max));
 }
+void fields(auto& io, HintMark& v) { io(v.boot, v.arrivals); }
 void fields(auto& io, Backlog& v) {
   io(at_most(v.targets, backlog_nodes_max), bit_flags(v.misplaced, v.lagging));
+  if (io.trailing(v.mark.has_value())) io(v.mark);
 }
 
 constinit const Rpc<BacklogQuery, Backlog> BacklogQuery::rpc{

@@ -2,7 +2,6 @@
 
 #include "base/check.hpp"
 #include "kv/model/failure.hpp"
-#include "runtime/deadline.hpp"
 
 #include <algorithm>
 
@@ -20,19 +19,15 @@ ScanQuorums scan_quorums(const cluster::View& view, std::span<const NodeId> repl
   return quorums;
 }
 
-std::vector<NodeId> Coverage::choose(std::span<const NodeId> replicas, std::size_t needed,
-                                     const Reachable& reachable) {
+std::vector<NodeId> Coverage::choose(std::span<const NodeId> replicas, std::size_t needed) {
   std::vector<NodeId> nodes;
-  for (const NodeId node : replicas)
+  for (const NodeId node : selector_.order(replicas))
     if (!failed_.contains(node)) nodes.push_back(node);
   if (nodes.size() < needed) return {};
-  std::ranges::stable_sort(nodes, {}, [this](NodeId node) { return rank(node); });
-  if (view_ && view_->has_regions())
-    std::ranges::stable_partition(nodes, [this](NodeId node) { return is_near(node); });
-  const auto others =
-      std::ranges::stable_partition(nodes, [&](NodeId node) { return responds(node, reachable); });
   std::size_t count = needed;
   if (!survey_.is_clear()) {
+    const auto others =
+        std::ranges::stable_partition(nodes, [this](NodeId node) { return responds(node); });
     const auto incomplete =
         std::ranges::stable_partition(nodes.begin(), others.begin(),
                                       [this](NodeId node) { return !survey_.is_incomplete(node); });
@@ -41,16 +36,15 @@ std::vector<NodeId> Coverage::choose(std::span<const NodeId> replicas, std::size
     count = complete >= needed ? complete : std::max(needed, responding);
   }
   nodes.resize(count);
-  for (const NodeId node : nodes)
-    if (rank(node) == chosen_.size()) chosen_.push_back(node);
+  for (const NodeId node : nodes) selector_.keep(node);
   return nodes;
 }
 
-std::vector<NodeId> Coverage::choose(const ScanQuorums& quorums, const Reachable& reachable) {
+std::vector<NodeId> Coverage::choose(const ScanQuorums& quorums) {
   std::vector<NodeId> nodes;
   for (const auto& [replicas, needed] : quorums) {
     if (needed == 0) continue;
-    std::vector<NodeId> part = choose({replicas.data(), replicas.size()}, needed, reachable);
+    std::vector<NodeId> part = choose({replicas.data(), replicas.size()}, needed);
     if (part.empty()) return {};
     part.insert(part.begin(), nodes.begin(), nodes.end());
     nodes = std::move(part);
@@ -59,19 +53,15 @@ std::vector<NodeId> Coverage::choose(const ScanQuorums& quorums, const Reachable
 }
 
 Completeness Coverage::judge(ring::Arc arc, const ScanQuorums& quorums,
-                             const Reachable& reachable) const {
+                             const Reachable& is_read) const {
   Completeness worst = Completeness::complete;
   if (survey_.is_clear()) return worst;
   check(view_ != nullptr);
-  const auto was_read = [&](NodeId node) { return responds(node, reachable) && !has_failed(node); };
+  const auto was_read = [&](NodeId node) { return is_read(node) && !has_failed(node); };
   for (const auto& [replicas, needed] : quorums)
     worst = std::max(
         worst, survey_.judge(*view_, arc, {replicas.data(), replicas.size()}, needed, was_read));
   return worst;
-}
-
-bool Coverage::responds(NodeId node, const Reachable& reachable) const {
-  return node == chosen_.front() || (reachable(node) && !survey_.is_silent(node));
 }
 
 std::size_t Coverage::left(std::span<const NodeId> replicas) const {
@@ -79,24 +69,31 @@ std::size_t Coverage::left(std::span<const NodeId> replicas) const {
       std::ranges::count_if(replicas, [this](NodeId node) { return !failed_.contains(node); }));
 }
 
-std::size_t Coverage::rank(NodeId node) const {
-  return static_cast<std::size_t>(std::ranges::find(chosen_, node) - chosen_.begin());
-}
-
 void Coverage::failed(NodeId node, const Error& error) {
   failed(node);
-  // A replica that is being rebuilt is busy too.
-  const bool overloaded = error.message.ends_with(disk_overloaded().message);
-  if (overloaded)
+  if (error.code == ErrorCode::busy)
     overload_ = local_failure(
         {ErrorCode::busy, "too many requests are waiting for a replica's disk: try again later"});
-  if (overloaded || error.code == ErrorCode::timeout) timed_out(node);
+  if (error.code == ErrorCode::busy || error.code == ErrorCode::timeout)
+    slow_.insert(node);
+  else
+    slow_.erase(node);
 }
 
-bool Coverage::wait_for_slow(const Reachable& reachable) {
+void Coverage::timed_out(NodeId node) {
+  if (waits_for_slow_) return;
+  failed(node);
+  slow_.insert(node);
+}
+
+void Coverage::responded(NodeId node) {
+  if (slow_.erase(node) > 0) failed_.erase(node);
+}
+
+bool Coverage::wait_for_slow() {
   if (waits_for_slow_) return false;
   for (const NodeId node : slow_) {
-    if (!responds(node, reachable)) continue;
+    if (!responds(node)) continue;
     failed_.erase(node);
     waits_for_slow_ = true;
     overload_.reset();

@@ -4,6 +4,7 @@
 #include "base/node_id.hpp"
 #include "cluster/state/view.hpp"
 #include "kv/model/node_list.hpp"
+#include "kv/model/replica_selector.hpp"
 #include "kv/model/targets.hpp"
 #include "kv/request.hpp"
 #include "kv/scan/replica_survey.hpp"
@@ -32,22 +33,23 @@ ScanQuorums scan_quorums(const cluster::View& view, std::span<const NodeId> repl
                          const cluster::BucketProperties& bucket, cluster::QuorumRequest request,
                          NodeId self);
 
-/// Chooses the replicas to ask, arc by arc, so that few nodes are asked in all: who was chosen for
-/// an arc is chosen for the next one too, if it holds that. Pure; for one request.
+/// What one scan knows beyond its selector: the survey, and the nodes that have failed it. Who was
+/// chosen for an arc is chosen for the next one too, so that few nodes are asked in all. Pure.
 class Coverage {
  public:
-  /// With a `view`, replicas in the region of `self` are preferred.
-  explicit Coverage(NodeId self, std::shared_ptr<const cluster::View> view = nullptr,
+  /// `view` may be null if the survey is clear.
+  explicit Coverage(ReplicaSelector selector, std::shared_ptr<const cluster::View> view = nullptr,
                     ReplicaSurvey survey = {})
-      : view_(std::move(view)), survey_(std::move(survey)), chosen_{self} {}
+      : selector_(std::move(selector)), view_(std::move(view)), survey_(std::move(survey)) {}
 
-  /// `needed` of `replicas`, reachable ones first; empty if there are not so many besides those
-  /// that failed(). Unless the survey is clear: all complete ones that respond, and if they are
-  /// too few, all that respond.
-  std::vector<NodeId> choose(std::span<const NodeId> replicas, std::size_t needed,
-                             const Reachable& reachable);
+  ReplicaSelector& selector() { return selector_; }
+
+  /// The best `needed` of `replicas`; empty if there are not so many besides those that failed().
+  /// Unless the survey is clear: all complete ones that respond, and if they are too few, all that
+  /// respond.
+  std::vector<NodeId> choose(std::span<const NodeId> replicas, std::size_t needed);
   /// The same for all quorums, in their order; empty if one of them cannot be met.
-  std::vector<NodeId> choose(const ScanQuorums& quorums, const Reachable& reachable);
+  std::vector<NodeId> choose(const ScanQuorums& quorums);
 
   /// How many of them have not failed.
   std::size_t left(std::span<const NodeId> replicas) const;
@@ -55,8 +57,8 @@ class Coverage {
     return left({quorum.replicas.data(), quorum.replicas.size()});
   }
 
-  /// What the replicas that choose() selects, less those that have failed, are worth.
-  Completeness judge(ring::Arc arc, const ScanQuorums& quorums, const Reachable& reachable) const;
+  /// What the replicas for which `is_read` is true, less those that have failed, are worth.
+  Completeness judge(ring::Arc arc, const ScanQuorums& quorums, const Reachable& is_read) const;
   const ReplicaSurvey& survey() const { return survey_; }
 
   /// Is not chosen any more.
@@ -65,25 +67,24 @@ class Coverage {
   void failed(NodeId node, const Error& error);
   /// Set if a node has refused the request for its load, since wait_for_slow().
   const std::optional<Failure>& overload() const { return overload_; }
-  /// A node that has failed may only be slow.
-  void timed_out(NodeId node) { slow_.insert(node); }
+  /// The node is late. It counts as failed until responded() or wait_for_slow().
+  void timed_out(NodeId node);
+  void responded(NodeId node);
   /// For a request that cannot do without the slow nodes: makes those that are reachable eligible
   /// again, once. Returns whether there were any.
-  bool wait_for_slow(const Reachable& reachable);
+  bool wait_for_slow();
   /// True from then on: responses are awaited until the request's deadline.
   bool waits_for_slow() const { return waits_for_slow_; }
   bool has_failed(NodeId node) const { return failed_.contains(node); }
 
-  /// Whether the node is in the region of `self`.
-  bool is_near(NodeId node) const { return !view_ || view_->same_region(node, chosen_.front()); }
-
  private:
-  std::size_t rank(NodeId node) const;
-  bool responds(NodeId node, const Reachable& reachable) const;
+  bool responds(NodeId node) const {
+    return selector_.is_available(node) && !survey_.is_silent(node);
+  }
 
+  ReplicaSelector selector_;
   std::shared_ptr<const cluster::View> view_;
   ReplicaSurvey survey_;
-  std::vector<NodeId> chosen_;  // in the order in which they were chosen first
   std::set<NodeId> failed_, slow_;
   std::optional<Failure> overload_;
   bool waits_for_slow_ = false;

@@ -1,53 +1,36 @@
 #include "kv/scan/list_path.hpp"
 
 #include "base/coding.hpp"
-#include "kv/flow/epochs.hpp"
+#include "base/feature.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
-#include "kv/model/read_scope.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "kv/scan/list_run.hpp"
+#include "kv/scan/page_attempts.hpp"
 #include "kv/scan/resume_position.hpp"
 #include "kv/scan/set_terms.hpp"
+#include "kv/scan/wanted_keys.hpp"
 #include "kv/storage/transfer_scan.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/loop_queue.hpp"
+#include "runtime/when_all.hpp"
 
 #include <algorithm>
-#include <chrono>
-#include <set>
+#include <limits>
 #include <utility>
 
 namespace ouro::kv {
 namespace {
 
-using namespace std::chrono_literals;
-
 constexpr std::size_t arcs_at_first = 8;
 constexpr std::size_t arcs_at_once_max = 512;
-constexpr Duration survey_time_max = 2s;
-/// Between attempts while hints are being delivered.
-constexpr Duration catch_up_pause = 200ms;
-/// A query waits this long for an index. That suffices after a truncate, or for a small bucket.
-constexpr Duration build_patience = 700ms;
-
-std::optional<Failure> check_list(const List& request) {
-  if (auto wrong = check_name({request.bucket, "key"})) return wrong;
-  if (request.limit < 1 || request.limit > list_limit_max)
-    return invalid_request("limit must be from 1 to " + std::to_string(list_limit_max));
-  if (request.reverse && request.order == ListOrder::token)
-    return invalid_request("reverse requires order=key");
-  return std::nullopt;
-}
+constexpr std::size_t doubtful_at_once = 64;   // as many as a batch has under way
+constexpr std::size_t set_probes_at_once = 8;  // each takes a place in the replicas' scan queues
 
 Failure too_many_keys() {
   return invalid_request("the bucket has more than " + std::to_string(sorted_keys_max) +
                          " keys, and the key index is not ready on all responding nodes: use "
                          "order=token, omit partial=1, or retry later");
-}
-
-Failure too_busy() {
-  return local_failure(
-      {ErrorCode::busy, "too many scans are in progress on this node: try again later"});
 }
 
 Failure has_no_sets(const std::string& bucket) {
@@ -74,32 +57,27 @@ std::optional<ring::Token> partition_of(const List& request, const cluster::View
   return token_of_key(view.hash_seed(), request.bucket, bucket, filter.prefix);
 }
 
-const List& list_of(const List& request) { return request; }
-const List& list_of(const IndexQuery& request) { return request.list; }
-bool names_index(const List& /*request*/) { return false; }
-bool names_index(const IndexQuery& request) { return !request.index.empty(); }
+bool has_live_value(const std::vector<PageValue>& live, WallTime now) {
+  return std::ranges::any_of(
+      live, [now](const PageValue& value) { return value.expires == 0 || value.expires > now; });
+}
+
+/// Completes `item`, which has its key, and adds it if the document or counter exists.
+std::optional<Failure> take_rendered(ListRun& run, ListItem item,
+                                     const std::vector<PageValue>& records, bool values,
+                                     std::vector<ListItem>& items) {
+  Result<std::optional<FoundValue>> value = rendered_records(records, run.now);
+  if (!value) return local_failure(value.error());
+  if (!*value) return std::nullopt;
+  item.listed.newest = std::move(**value);
+  item.listed.size = item.listed.newest.value.size();
+  run.bytes += item.listed.size;  // it was read, even if it is not returned
+  if (!values) item.listed.newest.value = SharedBytes();
+  items.push_back(std::move(item));
+  return std::nullopt;
+}
 
 }  // namespace
-
-std::optional<Failure> check_restores(const List& request, const cluster::View& view,
-                                      const KeyFilter& filter) {
-  if (request.kept || !view.has_restore_locks()) return std::nullopt;
-  const cluster::RestoreLock* const lock = cluster::lock_in_range(
-      view.restore_locks(request.bucket), std::max(filter.start, filter.prefix),
-      smaller_end(filter.end, prefix_end(filter.prefix)));
-  if (lock == nullptr) return std::nullopt;
-  return being_restored(request.bucket, *lock);
-}
-
-std::optional<Failure> check_absences(const List& request, const cluster::View& view,
-                                      std::optional<ring::Token> partition, NodeId self) {
-  if (request.kept) return std::nullopt;
-  cluster::QuorumRequest read = request.quorum();
-  read.origin = view.region_of(self);
-  std::optional<ring::Arc> arc;
-  if (partition) arc = view.arc_of(*partition);
-  return check_handed_over(view, request.bucket, arc, read);
-}
 
 /// A way through all arcs, a few at a time.
 struct ListPath::Walk {
@@ -128,53 +106,21 @@ struct ListPath::Walk {
   }
 };
 
-template <class Page, class Request>
-Task<Outcome<Page>> ListPath::with_retries(Request whole) {
-  const List& request = list_of(whole);
-  if (auto wrong = check_list(request)) co_return std::move(*wrong);
-  const std::size_t weight = request.limit <= few_names ? 1 : long_list;
-  // What is left of the time is for the list.
-  const Instant now = parts_.with.loop.clock().now();
-  const LoopSemaphore::Permit permit =
-      co_await lists_.acquire(parts_.with.loop.clock(), weight, now + (request.deadline - now) / 2);
-  if (!permit.granted()) co_return too_busy();
-  Outcome<Page> listing = Failure();
-  const Instant began = parts_.with.loop.clock().now();
-  while (true) {
-    const Epoch epoch = parts_.with.metadata.view()->epoch();
-    ReplicaSurvey survey;
-    listing = co_await list_once(whole, survey);
-    // A few hints are delivered in a moment, so that is worth a third of the time.
-    const Instant again = parts_.with.loop.clock().now() + catch_up_pause;
-    if (!listing && listing.error().code == FailureCode::quorum_not_met &&
-        survey.has_incomplete() && again < began + (request.deadline - began) / 3) {
-      co_await sleep_until(parts_.with.loop.clock(), again);
-      continue;
-    }
-    if (!listing && listing.error().code == FailureCode::index_building && names_index(whole) &&
-        again < began + std::min(build_patience, (request.deadline - began) / 3)) {
-      co_await sleep_until(parts_.with.loop.clock(), again);
-      continue;
-    }
-    if (listing || listing.error().code != FailureCode::stale_epoch) break;
-    // Some arc has other replicas since: read again, under the newer view.
-    Task<bool> newer =
-        reach_epoch(parts_.with.metadata, parts_.with.loop.clock(), epoch + 1, request.deadline);
-    const bool reached = co_await std::move(newer);
-    if (!reached) break;
-  }
-  co_return listing;
-}
-
 Task<Outcome<Listing>> ListPath::list(List request) {
-  return with_retries<Listing>(std::move(request));
+  PageAttempts attempts(parts_, request, false);
+  auto rejected = co_await attempts.admit();
+  if (rejected) co_return std::move(*rejected);
+  while (true) {
+    Outcome<Listing> page = co_await list_once(request, attempts);
+    const bool is_whole = page && !page->partial && page->missed.empty();
+    std::optional<FailureCode> failure;
+    if (!page) failure = page.error().code;
+    const bool again = co_await attempts.must_repeat(failure, is_whole);
+    if (!again) co_return page;
+  }
 }
 
-Task<Outcome<QueryPage>> ListPath::query(IndexQuery request) {
-  return with_retries<QueryPage>(std::move(request));
-}
-
-Task<Outcome<Listing>> ListPath::list_once(const List& request, ReplicaSurvey& survey) {
+Task<Outcome<Listing>> ListPath::list_once(const List& request, PageAttempts& attempts) {
   ClusterClock& clock = parts_.with.clocks;
   if (clock.in_doubt()) co_await clock.confirm(request.deadline);
   const auto view = parts_.with.metadata.view();
@@ -189,45 +135,13 @@ Task<Outcome<Listing>> ListPath::list_once(const List& request, ReplicaSurvey& s
     co_return has_no_sets(request.bucket);
   if (auto locked = check_restores(request, *view, filter)) co_return std::move(*locked);
   const std::optional<ring::Token> partition = partition_of(request, *view, filter);
-  if (auto absent = check_absences(request, *view, partition, parts_.with.self))
-    co_return std::move(*absent);
-  // With `kept` all hints are read anyway, and one replica promises nothing.
-  if (!request.kept && (request.r != 1U || request.pr > 1))
-    survey = co_await survey_replicas(request, *view, partition);
+  auto failure = co_await attempts.survey(view, partition);
+  if (failure) co_return std::move(*failure);
+  const ReplicaSurvey& survey = attempts.findings();
   const ArcReader::Terms terms{request.quorum(), request.partial, request.kept};
-  Run run{request, view, bucket, survey, ArcReader(parts_, terms, survey), std::move(filter)};
+  const ArcReader::Parts reading{parts_.with, parts_.source};
+  Run run{request, view, bucket, survey, ArcReader(reading, terms, survey), std::move(filter)};
   co_return co_await read_page(run, partition.has_value());
-}
-
-Task<ReplicaSurvey> ListPath::survey_replicas(const List& request, const cluster::View& view,
-                                              std::optional<ring::Token> partition) {
-  const cluster::BucketProperties& bucket = view.bucket(request.bucket);
-  const auto nodes_of = [&](ring::Arc arc, std::optional<ring::Arc> only) {
-    const ScanQuorums quorums =
-        scan_quorums(view, view.replicas(arc, bucket.family()).reads,
-                     view.terms(request.bucket, arc).now, request.quorum(), parts_.with.self);
-    cluster::ListParts lists;
-    for (const ScanQuorum& quorum : quorums)
-      lists.emplace_back(quorum.replicas.data(), quorum.replicas.size());
-    return nodes_to_survey(view, bucket.family(), lists, only);
-  };
-  std::vector<NodeId> nodes;
-  if (partition) {
-    nodes = nodes_of(view.arc_of(*partition), view.arc_of(*partition));
-  } else {
-    // Arcs that are in the same phase of a change have their replicas in the same regions.
-    std::set<cluster::ArcPhase> phases;
-    std::set<NodeId> all;
-    for (ring::Arc arc = 0; arc < (view.target() ? view.ring().arc_count() : 1); ++arc)
-      if (phases.insert(view.phase(arc)).second)
-        for (const NodeId node : nodes_of(arc, std::nullopt)) all.insert(node);
-    nodes.assign(all.begin(), all.end());
-  }
-  if (nodes.empty()) co_return ReplicaSurvey();
-  const Instant now = parts_.with.loop.clock().now();
-  const Instant until = now + std::min(survey_time_max, (request.deadline - now) / 3);
-  BacklogQuery query{request.bucket, bucket.generation, partition};
-  co_return co_await surveyor_.survey(view, std::move(nodes), std::move(query), until);
 }
 
 Task<Outcome<Listing>> ListPath::read_page(Run& run, bool in_one_partition) {
@@ -430,6 +344,309 @@ Task<Outcome<Listing>> ListPath::finish(Run& run, std::vector<ListItem> items, L
     if (failure) co_return std::move(*failure);
   }
   co_return listing;
+}
+
+// In the order of the names: each replica knows it, and reads only what the page shows.
+
+/// Nothing if some node does not know the order of its names yet.
+Task<std::optional<Outcome<Listing>>> ListPath::by_name(Run& run) {
+  const List& request = run.request;
+  const KeyFilter& filter = run.filter;
+  NameOrder order;
+  order.n = run.bucket.family();
+  order.bucket = request.bucket;
+  order.generation = run.bucket.generation;
+  order.start = std::max(filter.start, filter.prefix);
+  order.end = smaller_end(filter.end, prefix_end(filter.prefix));
+  order.values = request.values;
+  order.backwards = request.reverse;
+  order.records = is_composite(run.bucket.type);
+  order.first_members = run.lists_sets();
+  Listing listing;
+  std::vector<ListItem> items;
+  bool more = order.end.empty() || order.start < order.end;
+  bool late = false;
+  while (more && !late && !run.full(items)) {
+    order.keys = static_cast<std::uint32_t>(request.limit + 1 - items.size());
+    auto read =
+        co_await names_.read(run.view, order, request.quorum(), run.survey, request.deadline);
+    LoopQueue& queue = parts_.with.loop.queue();
+    if (!queue.try_inline()) co_await queue.turn();
+    if (!read && read.error().code == FailureCode::overloaded && !items.empty()) break;
+    if (!read) co_return Outcome<Listing>(read.error());
+    if (!*read) co_return std::nullopt;
+    ToldNames& told = **read;
+    listing.waited += told.waited;
+    run.may_have_missed = run.may_have_missed || told.may_have_missed;
+    if (order.backwards && !order.first_members) std::ranges::reverse(told.names);
+    Task<std::optional<Failure>> taking =
+        order.first_members ? take_set_names(run, told, items) : take_names(run, told, items);
+    auto failure = co_await std::move(taking);
+    if (failure) co_return Outcome<Listing>(std::move(*failure));
+    more = !told.end.empty();
+    (order.backwards ? order.end : order.start) = std::move(told.end);
+    late = parts_.with.loop.clock().now() >= run.enough;
+  }
+  listing.by_key = true;
+  std::string rest;
+  if (more) rest = order.backwards ? order.end : order.start;
+  co_return co_await finish(run, std::move(items), std::move(listing), std::move(rest));
+}
+
+// What the replicas agree on as it is; the rest is read by itself, as any key that a client asks
+// for: mostly it is being written just now. That brings its value, wanted or not. So it is done for
+// a few keys at a time, and once enough was read the names that are left are for the next page.
+Task<std::optional<Failure>> ListPath::take_names(Run& run, ToldNames& told,
+                                                  std::vector<ListItem>& items) {
+  const std::size_t count = told.names.size();
+  items.reserve(items.size() + count);  // so that they stay where they are
+  std::vector<Listed*> doubtful;
+  std::size_t taken = 0;
+  while (taken < count && !run.full(items)) {
+    ToldName& name = told.names[taken++];
+    if (!name.agreed) {
+      items.emplace_back().listed.key = std::move(name.key.name);
+      doubtful.push_back(&items.back().listed);
+    } else if (run.is_typed()) {
+      ListItem item;
+      item.listed.key = std::move(name.key.name);
+      if (auto failure =
+              take_rendered(run, std::move(item), name.key.live, run.request.values, items))
+        co_return failure;
+    } else {
+      std::optional<Listed> listed = listed_of(std::move(name.key.name), std::move(name.key.live),
+                                               run.bucket.conflicts, run.now);
+      if (!listed) continue;
+      run.bytes += listed->newest.value.size();
+      items.push_back({{}, std::move(*listed)});
+    }
+    if (doubtful.size() < doubtful_at_once) continue;
+    auto failure = co_await fetch_doubtful(run, doubtful);
+    if (failure) co_return failure;
+    doubtful.clear();
+  }
+  auto failure = co_await fetch_doubtful(run, doubtful);
+  if (failure) co_return failure;
+  parts_.with.statistics.scanned_keys.add(taken);
+  if (taken < count) {
+    told.end = std::move(told.names[taken].key.name);
+    if (run.request.reverse) told.end += '\0';  // the first name behind it
+  }
+  std::erase_if(items, [](const ListItem& item) { return item.listed.siblings == 0; });
+  co_return std::nullopt;
+}
+
+Task<std::optional<Failure>> ListPath::fetch_doubtful(Run& run, const std::vector<Listed*>& items) {
+  std::size_t room = 0;
+  if (run.request.values) room = values_size_max - std::min(run.bytes, values_size_max);
+  auto failure = co_await fetch_all(run, items, room);
+  if (failure) co_return failure;
+  for (const Listed* const item : items) run.bytes += item->size;
+  co_return std::nullopt;
+}
+
+// The steps that differ for documents, counters and sets.
+
+// May move `arc.end`.
+Task<std::optional<Failure>> ListPath::take_typed(Run& run, MergedArc& arc, bool backwards,
+                                                  std::vector<ListItem>& items) {
+  if (run.lists_sets()) {
+    std::vector<SetCandidate> members;
+    members.reserve(arc.keys.size());
+    for (MergedKey& key : arc.keys)
+      members.push_back(
+          {std::move(key.data_key), !key.diverged && has_live_value(key.live, run.now)});
+    const SetRows layout = SetRows::in_data(run.request.bucket, run.bucket.generation);
+    SetCandidates found = group_by_set(layout, members, std::move(arc.end), backwards);
+    auto failure = co_await take_sets(run, layout, found, backwards, items);
+    arc.end = std::move(found.end);
+    co_return failure;
+  }
+  if (backwards) std::ranges::reverse(arc.keys);
+  const bool values = run.request.values && !run.sorts;
+  for (MergedKey& key : arc.keys) {
+    const Result<DataKey> name = parse_data_key(key.data_key);
+    if (!name) continue;
+    ListItem item;
+    item.listed.key = name->key;
+    item.data_key = std::move(key.data_key);
+    if (auto failure = take_rendered(run, std::move(item), key.live, values, items))
+      co_return failure;
+  }
+  co_return std::nullopt;
+}
+
+// May move `names.end`.
+Task<std::optional<Failure>> ListPath::take_set_names(Run& run, ToldNames& names,
+                                                      std::vector<ListItem>& items) {
+  const bool backwards = run.request.reverse;
+  parts_.with.statistics.scanned_keys.add(names.names.size());
+  std::vector<SetCandidate> members;
+  members.reserve(names.names.size());
+  for (ToldName& name : names.names)
+    members.push_back(
+        {std::move(name.key.name), name.agreed && has_live_value(name.key.live, run.now)});
+  const SetRows layout;
+  SetCandidates found = group_by_set(layout, members, std::move(names.end), backwards);
+  auto failure = co_await take_sets(run, layout, found, backwards, items);
+  names.end = std::move(found.end);
+  co_return failure;
+}
+
+// Once the page's time is spent, the remaining candidates are left to the next read.
+Task<std::optional<Failure>> ListPath::take_sets(Run& run, const SetRows& layout,
+                                                 SetCandidates& found, bool backwards,
+                                                 std::vector<ListItem>& items) {
+  Clock& clock = parts_.with.loop.clock();
+  std::vector<SetCandidate>& sets = found.sets;
+  std::size_t next = 0;
+  while (next < sets.size() && (next == 0 || clock.now() < run.enough)) {
+    std::optional<Failure> failure;
+    std::vector<Task<void>> probes;
+    for (; next < sets.size() && probes.size() < set_probes_at_once; ++next)
+      if (SetCandidate& set = sets[next]; !set.exists)
+        probes.push_back(probe_set(run, std::string(layout.key_of(set.row)), set, failure));
+    if (!probes.empty()) co_await when_all(clock, std::move(probes));
+    if (failure) co_return failure;
+  }
+  if (next < sets.size()) found.end = sets[backwards ? next - 1 : next].row;
+  sets.resize(next);
+  for (SetCandidate& set : sets) {
+    if (!set.exists) continue;
+    ListItem& item = items.emplace_back();
+    item.listed.key = layout.key_of(set.row);
+    item.data_key = std::move(set.row);
+  }
+  co_return std::nullopt;
+}
+
+// Scans the keys that begin with `prefix` up to the first live one.
+Task<void> ListPath::probe_set(Run& run, std::string prefix, SetCandidate& set,
+                               std::optional<Failure>& failure) {
+  const std::string& bucket = run.request.bucket;
+  const ring::Token token = token_of_key(run.view->hash_seed(), bucket, run.bucket, prefix);
+  PageOrder order = run.order();
+  order.first_members = false;
+  order.arcs.push_back(run.view->arc_of(token));
+  order.start = data_key({token, bucket, run.bucket.generation, prefix});
+  order.end = prefix_end(order.start);
+  while (!set.exists && !order.start.empty()) {
+    order.keys = larger_read(order.keys);
+    auto read = co_await run.reader.read(run.view, order, run.request.deadline);
+    if (!read) {
+      failure = read.error();
+      co_return;
+    }
+    MergedArc& arc = read->front();
+    parts_.with.statistics.scanned_keys.add(arc.keys.size());
+    for (const MergedKey& key : arc.keys) {
+      if (!order.records) {
+        set.exists = set.exists || (!key.diverged && has_live_value(key.live, run.now));
+        continue;
+      }
+      const Result<std::optional<FoundValue>> member = rendered_records(key.live, run.now);
+      if (!member) {
+        failure = local_failure(member.error());
+        co_return;
+      }
+      set.exists = set.exists || member->has_value();
+    }
+    // Only their records decide about members that have diverged, so the page is read again.
+    order.records = !order.records && std::ranges::any_of(arc.keys, &MergedKey::diverged);
+    if (!order.records) order.start = std::move(arc.end);
+  }
+}
+
+// The keys that are read one by one.
+
+// Of keys whose newest value another replica has than the one that brought the values, or that were
+// read without.
+Task<std::optional<Failure>> ListPath::fetch_values(Run& run, std::vector<Listed>& items) {
+  std::vector<Listed*> missing;
+  for (Listed& item : items)
+    if (item.size > 0 && item.newest.value.empty()) missing.push_back(&item);
+  if (missing.empty()) co_return std::nullopt;
+  constexpr std::size_t all = std::numeric_limits<std::size_t>::max();  // that the page has chosen
+  auto failure = co_await fetch_all(run, missing, all);
+  if (failure) co_return failure;
+  std::erase_if(items, [](const Listed& item) { return item.siblings == 0; });  // deleted meanwhile
+  co_return std::nullopt;
+}
+
+/// What keys that are read by themselves have in common.
+struct ListPath::Fetched {
+  std::size_t room = 0;  // for values
+  std::optional<Failure> failure;
+};
+
+// Each as a client's GET; those that are not there get no siblings. Values for which there is no
+// room are let go at once, and missing afterwards: only their sizes are known.
+Task<std::optional<Failure>> ListPath::fetch_all(Run& run, const std::vector<Listed*>& items,
+                                                 std::size_t room) {
+  Fetched all{room, std::nullopt};
+  for (std::size_t next = 0; next < items.size();) {
+    std::vector<Task<void>> fetches;
+    while (next < items.size() && fetches.size() < batch_operations_max)
+      fetches.push_back(fetch(run, *items[next++], all));
+    const Outcome<void> done = co_await parts_.batcher.run(std::move(fetches));
+    if (!done) co_return done.error();
+    if (all.failure) co_return std::move(all.failure);
+  }
+  co_return std::nullopt;
+}
+
+Task<void> ListPath::fetch(Run& run, Listed& item, Fetched& all) {
+  // A GET may choose replicas that the survey does not trust, so it can only confirm a version.
+  const bool trusted = run.survey.is_clear();
+  Outcome<Listed> read = Listed();
+  const bool has_version = !item.newest.etag.empty();
+  if (trusted || has_version) read = co_await get_key(run.request, item.key);
+  const bool is_settled = !read || (has_version ? read->newest.etag == item.newest.etag : trusted);
+  if (!is_settled) read = co_await scan_key(run, item.key);
+  if (!read) {
+    all.failure = read.error();
+    co_return;
+  }
+  item.siblings = read->siblings;
+  if (item.siblings == 0) co_return;
+  item.newest = std::move(read->newest);
+  item.size = item.newest.value.size();
+  if (item.size > all.room) item.newest.value = SharedBytes();
+  all.room -= std::min<std::size_t>(all.room, item.newest.value.size());
+}
+
+Task<Outcome<Listed>> ListPath::get_key(const List& request, std::string key) {
+  const std::optional<unsigned> r = request.partial ? std::optional(1U) : request.r;
+  Get get{{request.bucket, std::move(key)}, r, request.deadline, std::nullopt, request.scope};
+  Outcome<Found> found = co_await coordinator_.get(std::move(get));
+  if (!found) co_return found.error();
+  Listed listed;
+  listed.siblings = static_cast<unsigned>(found->values.size());
+  if (listed.siblings > 0) listed.newest = std::move(found->values.front());
+  co_return listed;
+}
+
+Task<Outcome<Listed>> ListPath::scan_key(Run& run, std::string key) {
+  // Also for plain values, whose records tell which are attempts of one write.
+  const bool records = run.view->supports(Feature::bucket_types);
+  auto read = co_await run.read_key(key, records);
+  if (!read) co_return read.error();
+  Listed listed;
+  listed.siblings = 0;
+  std::vector<PageValue>& live = *read;
+  if (run.is_plain() && records) {
+    Result<std::vector<Sibling>> entries = entries_of(live);
+    if (!entries) co_return local_failure(entries.error());
+    live = page_key({}, {std::move(*entries), {}}, true).live;
+  }
+  if (run.is_plain())
+    co_return listed_of(std::move(key), std::move(live), run.bucket.conflicts, run.now)
+        .value_or(listed);
+  Result<std::optional<FoundValue>> value = rendered_records(live, run.now);
+  if (!value) co_return local_failure(value.error());
+  listed.siblings = value->has_value() ? 1 : 0;
+  listed.newest = std::move(*value).value_or(FoundValue());
+  co_return listed;
 }
 
 }  // namespace ouro::kv

@@ -1,8 +1,10 @@
-// What the ways to list have in common. For ListPath only.
+// What the ways to list have in common. For ListPath and QueryPath only.
 #pragma once
 
+#include "base/feature.hpp"
 #include "kv/model/types/rendered.hpp"
-#include "kv/scan/list_path.hpp"
+#include "kv/scan/arc_reader.hpp"
+#include "kv/scan/list_items.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -28,13 +30,9 @@ inline std::uint32_t larger_read(std::uint32_t keys) {
 std::optional<Failure> check_restores(const List& request, const cluster::View& view,
                                       const KeyFilter& filter);
 
-/// check_handed_over() for a scan of one partition, or of all keys, that `self` coordinates.
-std::optional<Failure> check_absences(const List& request, const cluster::View& view,
-                                      std::optional<ring::Token> partition, NodeId self);
-
 /// One page in the making. In a set bucket, the filter and the items have stored keys until the
 /// page is finished.
-struct ListPath::Run {
+struct ListRun {
   const List& request;
   std::shared_ptr<const cluster::View> view;
   const cluster::BucketProperties& bucket;
@@ -67,6 +65,7 @@ struct ListPath::Run {
     order.generation = bucket.generation;
     order.records = is_composite(bucket.type);
     order.first_members = lists_sets();
+    order.unsplit = order.records && view->supports(Feature::single_round_pages);
     return order;
   }
   void take(std::vector<MergedKey>& keys, std::vector<ListItem>& items) {
@@ -77,9 +76,8 @@ struct ListPath::Run {
       items.push_back(std::move(*item));
     }
   }
-  /// Completes `item`, which has its key, and adds it if the document or counter exists.
-  std::optional<Failure> take_rendered(ListItem item, const std::vector<PageValue>& records,
-                                       bool values, std::vector<ListItem>& items);
+  /// Merges the key from R primaries. `records`: as in PageOrder.
+  Task<Outcome<std::vector<PageValue>>> read_key(std::string_view key, bool records);
 };
 
 }  // namespace ouro::kv

@@ -1,6 +1,8 @@
 #include "kv/scan/merge_pages.hpp"
 
 #include "base/check.hpp"
+#include "kv/model/object.hpp"
+#include "kv/scan/wanted_keys.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -112,6 +114,28 @@ MergedArc merge_pages(std::vector<ArcPage> pages, bool backwards) {
     merged.keys.push_back(std::move(key));
   }
   return merged;
+}
+
+Status split_differing_records(std::vector<ArcPage>& pages) {
+  const auto bytes = [](const PageValue& value) { return value.value.view(); };
+  std::vector<PageKey*> differing;
+  for (ArcPage& page : pages)
+    for (PageKey& key : page.keys) {
+      const auto has_same = [&](const ArcPage& other) {
+        if (&other == &page) return true;
+        const auto at = std::ranges::lower_bound(other.keys, key.data_key, {}, &PageKey::data_key);
+        return at != other.keys.end() && at->data_key == key.data_key &&
+               std::ranges::equal(at->live, key.live, {}, bytes, bytes);
+      };
+      if (key.live.size() == 1 && !std::ranges::all_of(pages, has_same)) differing.push_back(&key);
+    }
+  for (PageKey* const key : differing) {
+    Result<Object> object = decode_record(key->live.front().value);
+    if (!object) return object.error();
+    object->rest.add(key->rest);
+    *key = page_key(key->data_key, std::move(*object), true, true);
+  }
+  return {};
 }
 
 }  // namespace ouro::kv

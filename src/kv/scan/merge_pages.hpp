@@ -29,4 +29,8 @@ struct MergedArc {
 /// value beats it only if it has seen the value's dot. `backwards`: the pages end at their front.
 MergedArc merge_pages(std::vector<ArcPage> pages, bool backwards);
 
+/// Prepares pages with PageOrder::unsplit for merge_pages(), which goes by dots: a record on which
+/// they differ is split into one value for each entry. Errors: those of decode_record().
+Status split_differing_records(std::vector<ArcPage>& pages);
+
 }  // namespace ouro::kv

@@ -70,6 +70,9 @@ struct NameOrder {
   std::optional<ring::Arc> only_arc;  ///< Of a query: all keys of the partition are there.
   std::uint64_t now = 0;              ///< The time by which a query judges expiry.
   PushedQuery query{};
+  /// Not 0: larger values are outlined, that is, returned as without `values`. Needs
+  /// Feature::single_round_pages.
+  std::uint32_t value_bytes_max = 0;
   /// If not empty, NameReader asks only about these arcs. Not on the wire.
   std::vector<ring::Arc> within{};
 };

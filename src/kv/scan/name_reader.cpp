@@ -1,12 +1,14 @@
 #include "kv/scan/name_reader.hpp"
 
+#include "base/feature.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/read_scope.hpp"
+#include "kv/scan/page_requests.hpp"
 #include "kv/scan/silent_arcs.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
-#include <array>
+#include <cmath>
 #include <utility>
 
 namespace ouro::kv {
@@ -17,62 +19,143 @@ Failure index_building() {
           "too few replicas have built the index yet: retry, or see ouro index show", true};
 }
 
-/// The pages that the attempts of one read have brought. A replica that is asked the same again
-/// would only add to the load that has made another one fail.
-template <class Plan>
-class ReceivedPages {
- public:
-  void add(const std::shared_ptr<const Plan>& plan, NodeId node, NamePage page) {
-    entries_.push_back({plan, node, std::move(page)});
-  }
-  /// The part of `plan` that has no pages yet.
-  std::shared_ptr<const Plan> missing(const std::shared_ptr<const Plan>& plan) const {
-    if (entries_.empty()) return plan;
-    auto rest = std::make_shared<Plan>(*plan);
-    for (const Entry& entry : entries_)
-      if (entry.serves(*plan)) rest->shares.erase(entry.node);
-    return rest;
-  }
-  std::vector<NamePage> take(const Plan& plan) {
-    std::vector<NamePage> pages;
-    pages.reserve(entries_.size());
-    for (Entry& entry : entries_)
-      if (entry.serves(plan)) pages.push_back(std::move(entry.page));
-    return pages;
-  }
+/// A read of one key costs about as much as moving this many bytes.
+constexpr double bytes_worth_a_read = 4096;
 
- private:
-  struct Entry {
-    bool serves(const Plan& other) const {
-      const auto& had = plan->shares.at(node);
-      const auto wanted = other.shares.find(node);
-      return wanted != other.shares.end() && wanted->second.arcs == had.arcs &&
-             wanted->second.full == had.full;
-    }
-    std::shared_ptr<const Plan> plan;
-    NodeId node;
-    NamePage page;
-  };
-  std::vector<Entry> entries_;
-};
+std::vector<NodeId> slow_nodes(const cluster::View& view, const ReplicaSelector& selector) {
+  std::vector<NodeId> nodes;
+  for (const cluster::Node& node : view.nodes())
+    if (!selector.is_prompt(node.id)) nodes.push_back(node.id);
+  return nodes;
+}
+
+/// Reduces `order.keys` to what a node with `share` of the arcs is likely to have of them. Where
+/// the excess would cost more than reading the page's values afterwards, it asks for outlines.
+void limit_to_share(NameOrder& order, double share, const cluster::View& view, bool is_remote) {
+  const double expected = order.keys * share;
+  // Hashed keys are binomially distributed. The keys of a partition come in runs.
+  const double margin = view.bucket(order.bucket).placement.empty()
+                            ? 3 * std::sqrt(expected * (1 - share)) + 1
+                            : expected / 4 + 16;
+  order.keys = std::min(order.keys, static_cast<std::uint32_t>(std::ceil(expected + margin)));
+  const double excess = order.keys - expected;
+  if (is_remote && excess > 0 && order.values && !order.records &&
+      view.supports(Feature::single_round_pages))
+    order.value_bytes_max =
+        static_cast<std::uint32_t>(bytes_worth_a_read * std::max(1.0, expected / excess));
+}
 
 }  // namespace
 
-bool NameReader::still_good(const Plan& plan, const cluster::View& view, const Asked& asked) const {
-  return plan.view.get() == &view && plan.asked == asked &&
-         std::ranges::all_of(plan.shares, [this](const auto& share) {
-           return share.first == with_.self || with_.serves_pages(share.first);
-         });
-}
+/// The requests of one read, for all its plans. A replica that is asked the same again would only
+/// add to the load that has made another one fail.
+class NameReader::Requests {
+ public:
+  Requests(const NameReader& reader, const NameOrder& order, Instant deadline)
+      : reader_(reader),
+        order_(order),
+        deadline_(deadline),
+        fan_out_(reader.with_.loop, reader.with_.nursery, reader.with_.self, deadline) {}
+
+  /// Asks for the shares of `plan` that are neither here nor under way.
+  void send(const PlanPointer& plan) {
+    const NodeId self = reader_.with_.self;
+    if (plans_.empty() || plans_.back() != plan) plans_.push_back(plan);
+    for (const auto& [node, share] : plan->shares)
+      if (node != self) send(node, share, *plan->view);
+    // This node reads while the others' requests are on their way.
+    if (plan->shares.contains(self)) send(self, plan->shares.at(self), *plan->view);
+  }
+
+  /// Returns the errors among the next responses.
+  Task<std::vector<ErrorCode>> receive(Coverage& coverage) {
+    std::vector<ErrorCode> errors;
+    if (has_pages(*plans_.back())) co_return errors;
+    auto responses = co_await await_pages(fan_out_, coverage);
+    for (auto& [node, request, page] : responses) {
+      if (page) {
+        sent_[request].page = std::move(*page);
+      } else {
+        sent_[request].share = nullptr;
+        errors.push_back(page.error().code);
+      }
+    }
+    co_return errors;
+  }
+
+  void give_up(Coverage& coverage) const {
+    for (const auto& late : fan_out_.pending()) coverage.failed(late.node);
+  }
+
+  /// Merges the pages of the first plan that has them all.
+  std::optional<ToldNames> merge() {
+    for (const PlanPointer& plan : plans_) {
+      if (!has_pages(*plan)) continue;
+      std::vector<NamePage> pages;
+      for (const auto& [node, share] : plan->shares)
+        if (is_wanted(share)) pages.push_back(*std::move(find(node, share)->page));
+      ToldNames names = merge_names(std::move(pages), plan->needed, order_.backwards);
+      names.may_have_missed = plan->may_have_missed;
+      return names;
+    }
+    return std::nullopt;
+  }
+
+ private:
+  struct Sent {
+    NodeId node;
+    const Plan::Share* share;  // in plans_; null if the request has failed
+    std::optional<NamePage> page{};
+  };
+
+  bool is_wanted(const Plan::Share& share) const {
+    const auto has = [&share](ring::Arc arc) { return share.arcs.contains(arc); };
+    return order_.within.empty() || std::ranges::any_of(order_.within, has);
+  }
+  bool has_pages(const Plan& plan) {
+    return std::ranges::all_of(plan.shares, [this](const auto& share) {
+      const Sent* const sent = find(share.first, share.second);
+      return !is_wanted(share.second) || (sent != nullptr && sent->page);
+    });
+  }
+  Sent* find(NodeId node, const Plan::Share& share) {
+    const auto found = std::ranges::find_if(sent_, [&](const Sent& sent) {
+      return sent.node == node && sent.share != nullptr && *sent.share == share;
+    });
+    return found != sent_.end() ? &*found : nullptr;
+  }
+  void send(NodeId node, const Plan::Share& share, const cluster::View& view) {
+    if (!is_wanted(share) || find(node, share) != nullptr) return;
+    NameOrder order = order_;
+    order.arcs = order.within.empty() ? share.arcs : ArcMask(order.arc_count);
+    order.full = share.full;
+    for (const ring::Arc arc : order.within)
+      if (share.arcs.contains(arc)) order.arcs.add(arc);
+    if (!order.only_arc)
+      limit_to_share(order, static_cast<double>(share.arcs.count()) / order.arc_count, view,
+                     node != reader_.with_.self);
+    sent_.push_back({node, &share});
+    fan_out_.start(node,
+                   request_page(reader_.with_, reader_.source_, node, std::move(order), deadline_));
+  }
+
+  const NameReader& reader_;
+  const NameOrder& order_;
+  Instant deadline_;
+  cluster::FanOut<NamePage> fan_out_;
+  std::vector<PlanPointer> plans_;
+  std::vector<Sent> sent_;  // by request
+};
 
 Outcome<NameReader::PlanPointer> NameReader::make_plan(std::shared_ptr<const cluster::View> view,
                                                        const Asked& asked,
                                                        Coverage& coverage) const {
-  const auto reachable = [this](NodeId node) { return with_.serves_pages(node); };
+  const Reachable is_read = [&](NodeId node) { return coverage.selector().is_available(node); };
   const std::uint32_t arc_count = view->ring().arc_count();
   const auto plan = std::make_shared<Plan>();
   plan->view = view;
   plan->asked = asked;
+  plan->avoided = slow_nodes(*view, coverage.selector());
   const auto quorums_of = [&](ring::Arc arc) {
     return scan_quorums(*view, view->replicas(arc, asked.n).reads,
                         view->terms(asked.changing, arc).now, asked.quorum, with_.self);
@@ -88,10 +171,10 @@ Outcome<NameReader::PlanPointer> NameReader::make_plan(std::shared_ptr<const clu
       failure.detail = silent_arcs(*view, quorums_of, answers);
       return failure;
     }
-    const Completeness verdict = coverage.judge(arc, quorums, reachable);
+    const Completeness verdict = coverage.judge(arc, quorums, is_read);
     if (verdict == Completeness::lacking) return coverage.survey().catching_up(*view);
     plan->may_have_missed = plan->may_have_missed || verdict == Completeness::unknown;
-    const std::vector<NodeId> nodes = coverage.choose(quorums, reachable);
+    const std::vector<NodeId> nodes = coverage.choose(quorums);
     for (const NodeId node : nodes) {
       const auto share =
           plan->shares.try_emplace(node, Plan::Share{ArcMask(arc_count), ArcMask(arc_count)}).first;
@@ -111,7 +194,7 @@ Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const c
   order.arc_count = view->ring().arc_count();
   order.global = is_global(*view, order.bucket, quorum.scope);
   const bool usual = survey.is_clear();
-  Coverage coverage(with_.self, view, std::move(survey));
+  Coverage coverage = coverage_for(with_, view, std::move(survey));
   const cluster::Terms terms = view->terms(order.bucket, 0);
   Asked asked{order.n, quorum};
   asked.only_arc = order.only_arc;
@@ -122,70 +205,45 @@ Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const c
     asked.quorum.scope = quorum.scope.value_or(terms.now.scope);
   }
   PlanPointer plan = last_;
-  if (!usual || plan == nullptr || !still_good(*plan, *view, asked)) {
+  if (!usual || plan == nullptr || plan->view != view || plan->asked != asked ||
+      plan->avoided != slow_nodes(*view, coverage.selector())) {
     Outcome<PlanPointer> made = make_plan(view, asked, coverage);
     if (!made) co_return made.error();
     plan = *made;
     if (usual) last_ = plan;
   }
   bool unbuilt = false;
-  ReceivedPages<Plan> received;
+  Requests requests(*this, order, deadline);
   std::optional<Failure> overload;  // also explains later timeouts
   while (true) {
-    const PlanPointer missing = received.missing(plan);
-    auto responses = co_await ask_all(missing, order, deadline, coverage.waits_for_slow());
-    if (responses.aborted == ErrorCode::stale_epoch) co_return cluster_changed_during_scan();
-    // A node does not know the order of its names.
-    if (responses.aborted) co_return std::optional<ToldNames>();
-    for (auto& [node, page] : responses.pages) received.add(plan, node, std::move(page));
-    if (responses.failed.empty()) {
-      ToldNames names = merge_names(received.take(*plan), plan->needed, order.backwards);
-      names.may_have_missed = plan->may_have_missed;
-      co_return std::optional<ToldNames>(std::move(names));
+    requests.send(plan);
+    const std::vector<ErrorCode> errors = co_await requests.receive(coverage);
+    for (const ErrorCode error : errors) {
+      if (error == ErrorCode::stale_epoch) co_return cluster_changed_during_scan();
+      // A node does not know the order of its names.
+      if (error == ErrorCode::unsupported && order.index == 0) co_return std::optional<ToldNames>();
+      unbuilt = unbuilt || (order.index != 0 && error == ErrorCode::not_found);
     }
-    for (const auto& [node, error] : responses.failed) {
-      coverage.failed(node, error);
-      unbuilt = unbuilt || (order.index != 0 && error.code == ErrorCode::not_found);
-    }
+    if (std::optional<ToldNames> names = requests.merge()) co_return names;
     if (coverage.overload()) overload = coverage.overload();
-    if (with_.loop.clock().now() >= deadline && !coverage.waits_for_slow())
-      co_return overload.value_or(too_late(0, plan->needed[order.only_arc.value_or(0)], false));
+    const auto is_viable = [&] {
+      return std::ranges::none_of(
+          plan->shares, [&](const auto& share) { return coverage.has_failed(share.first); });
+    };
+    if (with_.loop.clock().now() >= deadline) {
+      const bool has_waited = coverage.waits_for_slow();
+      requests.give_up(coverage);
+      if (!has_waited || is_viable())
+        co_return overload.value_or(too_late(0, plan->needed[order.only_arc.value_or(0)], false));
+    }
+    if (is_viable()) continue;
+    coverage.selector().refresh();
     Outcome<PlanPointer> made = make_plan(view, asked, coverage);
-    const auto reachable = [this](NodeId node) { return with_.serves_pages(node); };
-    if (!made && coverage.wait_for_slow(reachable)) made = make_plan(view, asked, coverage);
+    if (!made && coverage.wait_for_slow())
+      made = is_viable() ? plan : make_plan(view, asked, coverage);
     if (!made) co_return unbuilt ? index_building() : overload.value_or(made.error());
     plan = *made;
   }
-}
-
-Task<FanOut<NameOrder>::Responses> NameReader::ask_all(PlanPointer plan, NameOrder order,
-                                                       Instant deadline, bool patient) {
-  const std::array errors{ErrorCode::stale_epoch, ErrorCode::unsupported};
-  const std::span<const ErrorCode> abort_on(errors.data(), order.index == 0 ? errors.size() : 1);
-  FanOut<NameOrder> fan_out(with_, source_, deadline,
-                            patient ? deadline - with_.loop.clock().now() : page_failover_time);
-  const std::uint64_t keys = order.keys;
-  std::optional<NameOrder> own;
-  for (const auto& [node, share] : plan->shares) {
-    order.arcs = share.arcs;
-    order.full = share.full;
-    if (!order.within.empty()) {
-      order.arcs = ArcMask(order.arc_count);
-      for (const ring::Arc arc : order.within)
-        if (share.arcs.contains(arc)) order.arcs.add(arc);
-      if (order.arcs.count() == 0) continue;
-    }
-    // Names know no arcs: a node with a part of these has about that part of the next keys.
-    const std::uint64_t expected =
-        order.only_arc ? keys : keys * share.arcs.count() / order.arc_count;
-    order.keys = static_cast<std::uint32_t>(std::min(keys, expected * 5 / 4 + 16));
-    if (node == with_.self)
-      own = order;
-    else
-      fan_out.send(node, order);
-  }
-  if (own) co_await fan_out.call(with_.self, std::move(*own));  // while the others are on their way
-  co_return co_await fan_out.collect(abort_on);
 }
 
 }  // namespace ouro::kv

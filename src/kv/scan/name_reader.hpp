@@ -4,7 +4,6 @@
 #include "kv/replica/part.hpp"
 #include "kv/request.hpp"
 #include "kv/scan/coverage.hpp"
-#include "kv/scan/fan_out.hpp"
 #include "kv/scan/merge_names.hpp"
 #include "kv/scan/page_source.hpp"
 
@@ -48,20 +47,20 @@ class NameReader {
   struct Plan {
     struct Share {
       ArcMask arcs, full;
+      bool operator==(const Share&) const = default;
     };
     std::shared_ptr<const cluster::View> view;
     Asked asked;
+    std::vector<NodeId> avoided;  // the nodes that were not prompt
     std::map<NodeId, Share> shares;
     std::vector<std::uint8_t> needed;  // replicas, by arc
     bool may_have_missed = false;
   };
   using PlanPointer = std::shared_ptr<const Plan>;
+  class Requests;
 
   Outcome<PlanPointer> make_plan(std::shared_ptr<const cluster::View> view, const Asked& asked,
                                  Coverage& coverage) const;
-  bool still_good(const Plan& plan, const cluster::View& view, const Asked& asked) const;
-  Task<FanOut<NameOrder>::Responses> ask_all(PlanPointer plan, NameOrder order, Instant deadline,
-                                             bool patient);
 
   Collaborators with_;
   PageSource& source_;

@@ -94,7 +94,8 @@ void add_listed_values(const NameOrder& order, Object object, NamedKey& key) {
                     std::move(sibling.content_type),
                     {},
                     sibling.stamp_lead};
-    if (order.values) value.value = std::move(sibling.value);  // it pins what holds it
+    const bool fits = order.value_bytes_max == 0 || value.size <= order.value_bytes_max;
+    if (order.values && fits) value.value = std::move(sibling.value);  // it pins what holds it
     key.live.push_back(std::move(value));
   }
 }
@@ -118,9 +119,11 @@ class PageMaker {
   /// Announces the keys that add() will be called with, in that order.
   void expect(std::vector<Place>& places) {
     if (keys_.empty()) keys_.reserve(places.size());
+    ByteSlice wanted;
+    if (order_.value_bytes_max != 0 && !order_.records) wanted.size = order_.value_bytes_max;
     for (Place& place : places) {
       const bool whole = (order_.values || order_.records) && order_.full.contains(place.arc);
-      records_.add(std::move(place.data_key), whole ? ByteSlice() : no_bytes);
+      records_.add(std::move(place.data_key), whole ? wanted : no_bytes);
     }
   }
 

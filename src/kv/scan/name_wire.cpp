@@ -20,10 +20,12 @@ void fields(auto& io, ArcMask& v) {
   if (io.decoding) v = ArcMask::of(std::move(bits));
 }
 void fields(auto& io, NameOrder& v) {
+  bool outlines = v.value_bytes_max != 0;
   io(v.epoch, at_most(v.arc_count, ring::arc_count_max), at_most(v.n, family_max), v.generation,
      at_most(v.keys, page_keys_max),
-     bit_flags(v.values, v.backwards, v.records, v.first_members, v.global), v.bucket, v.arcs,
-     v.full, v.start, v.end);
+     bit_flags(v.values, v.backwards, v.records, v.first_members, v.global, outlines), v.bucket,
+     v.arcs, v.full, v.start, v.end);
+  if (outlines) io(v.value_bytes_max);
   const bool has_query = !v.query.text.empty();
   if (io.trailing(v.index != 0 || has_query))
     io(fixed_width(v.index), v.partition, v.only_arc, v.now);

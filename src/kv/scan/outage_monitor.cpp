@@ -2,6 +2,8 @@
 
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
+#include "kv/replica/replica_read.hpp"
+#include "kv/scan/survey_round.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -36,9 +38,10 @@ void OutageMonitor::poll() {
 bool OutageMonitor::note_silent_nodes() {
   const std::shared_ptr<const cluster::View> view = with_.metadata.view();
   survey_.forget_removed(*view);
+  const ReplicaSelector selector = selector_for(with_, *view, ReadDemand::lookup);
   bool has_returned = false;
   for (const cluster::Node& node : view->nodes()) {
-    if (with_.responds(node.id))
+    if (selector.is_available(node.id))
       has_returned = has_returned || survey_.is_silent(node.id);
     else if (view->may_hold(node))
       survey_.add_silent(node.id);
@@ -53,7 +56,8 @@ Task<void> OutageMonitor::survey() {
     if (view->may_hold(node)) nodes.push_back(node.id);
   BacklogQuery all_buckets;
   const Instant deadline = with_.loop.clock().now() + outage_survey_timeout;
-  survey_ = co_await surveyor_.survey(*view, std::move(nodes), std::move(all_buckets), deadline);
+  SurveyRound round(surveyor_, *view, std::move(nodes), std::move(all_buckets), deadline);
+  survey_ = co_await round.wait(false);
   note_silent_nodes();
   surveyed_ = with_.loop.clock().now();
   surveying_ = false;

@@ -62,6 +62,9 @@ struct PageOrder {
   /// response has an ArcPage for each, and the first of an arc has all its keys.
   std::vector<ArcId> groups{};
   std::uint32_t youngest = 0;  ///< With `all_buckets`: View::youngest() at `epoch`.
+  /// With `records`: a key may have one value instead, which is its record as it is stored. See
+  /// split_differing_records(). Needs Feature::single_round_pages.
+  bool unsplit = false;
 };
 
 /// A live value without, or with, its bytes.

@@ -22,6 +22,16 @@ namespace {
 
 Result<PageKey> page_key_of(std::string_view data_key, std::string_view record,
                             const PageOrder& order) {
+  if (order.records && order.unsplit) {
+    const Result<RecordOutline> outline = outline_record(record);
+    if (!outline) return outline.error();
+    if (outline->has_value) {
+      PageKey key{std::string(data_key), std::vector<PageValue>(1), {}};
+      key.live.front().dot = outline->first;
+      key.live.front().value = SharedBytes(std::string(record));
+      return key;
+    }
+  }
   Result<Object> object = decode_any_record(SharedBytes(nullptr, record));
   if (!object) return object.error();
   return page_key(data_key, std::move(*object), order);

@@ -92,7 +92,7 @@ Status PageSource::check(const cluster::View& view, const AskedArcs& asked) cons
   if (parts_.rebuilding == nullptr) return usable;
   for (std::size_t i = 0; usable && asked.global && i < asked.arcs.size(); ++i)
     if (parts_.rebuilding->is_regional({asked.arcs[i], asked.n, asked.arc_count}))
-      usable = refilled_regionally();
+      usable = Error{ErrorCode::denied, refilled_regionally().message};  // busy means overloaded
   if (!parts_.rebuilding->active()) return usable;
   for (std::size_t i = 0; usable && i < asked.arcs.size(); ++i)
     usable = parts_.rebuilding->check({asked.arcs[i], asked.n, asked.arc_count});

@@ -31,7 +31,8 @@ void fields(auto& io, PageOrder& v) {
   io(v.epoch, at_most(v.arc_count, arcs_max), at_most(v.n, family_max), v.bucket, v.generation,
      sequence_of(v.arcs, arcs_max, at_most(arcs_max - 1)), v.start, v.end, v.filter.prefix,
      v.filter.start, v.filter.end, at_most(v.keys, page_keys_max),
-     bit_flags(v.values, v.backwards, v.kept, v.records, v.first_members, v.global, v.all_buckets));
+     bit_flags(v.values, v.backwards, v.kept, v.records, v.first_members, v.global, v.all_buckets,
+               v.unsplit));
   if (v.all_buckets) io(at_most(v.youngest, cluster::births_max), at_most(v.groups, arcs_max));
   io.require(v.keys > 0 && !v.arcs.empty() && (!v.backwards || v.arcs.size() == 1));
   if (io.decoding) io.require(std::ranges::is_sorted(v.arcs, std::ranges::less_equal{}));

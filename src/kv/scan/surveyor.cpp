@@ -1,63 +1,40 @@
 #include "kv/scan/surveyor.hpp"
 
+#include "base/feature.hpp"
+#include "kv/scan/page_requests.hpp"
 #include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
-#include "runtime/inbox.hpp"
 #include "runtime/on_lane.hpp"
 
 #include <memory>
-#include <set>
 #include <utility>
 
 namespace ouro::kv {
-namespace {
 
-using BacklogInbox = Inbox<std::pair<NodeId, Result<Backlog>>>;
-
-Task<void> request_backlog(Peers& peers, NodeId node, BacklogQuery query, Instant deadline,
-                           std::shared_ptr<BacklogInbox> backlogs) {
-  Result<Backlog> backlog = co_await call(peers, node, PeerLane::foreground, query, deadline);
-  backlogs->send({node, std::move(backlog)});
-}
-
-}  // namespace
-
-Task<ReplicaSurvey> Surveyor::survey(const cluster::View& view, std::vector<NodeId> nodes,
-                                     BacklogQuery query, Instant deadline) {
+Task<Result<Backlog>> Surveyor::backlog_of(NodeId node, BacklogQuery query, Instant deadline) {
   const Collaborators& with = parts_.with;
-  ReplicaSurvey found(view, query.bucket);
-  std::set<NodeId> outstanding;
-  for (const NodeId node : nodes) {
-    if (with.responds(node)) {
-      outstanding.insert(node);
-    } else {
-      found.add_silent(node);
-      query.ignored.push_back(node);
-    }
+  Result<Backlog> backlog = Backlog();
+  if (node == with.self) {
+    backlog = co_await own_backlog(std::move(query), deadline);
+  } else {
+    PeerWatch::Call watched(with.watch, node, CallKind::read);
+    backlog = co_await call(with.loop.peers(), node, PeerLane::foreground, query, deadline);
+    if (backlog || is_response(backlog.error())) watched.answered();
   }
-  const bool includes_self = outstanding.erase(with.self) > 0;
-  const auto backlogs = std::make_shared<BacklogInbox>(with.loop.clock());
-  for (const NodeId node : outstanding)
-    with.nursery.spawn(request_backlog(with.loop.peers(), node, query, deadline, backlogs));
-  if (includes_self) {
-    const Result<Backlog> own = co_await own_backlog(std::move(query), deadline);
-    found.add(with.self, own);
-  }
-  while (!outstanding.empty()) {
-    const auto response = co_await backlogs->next(deadline);
-    if (!response) break;
-    outstanding.erase(response->first);
-    found.add(response->first, response->second);
-  }
-  for (const NodeId node : outstanding) found.add_silent(node);
-  co_return found;
+  if (backlog) marks_[node] = backlog->mark;
+  co_return backlog;
 }
 
 Task<Result<Backlog>> Surveyor::own_backlog(BacklogQuery query, Instant deadline) {
   const Collaborators& with = parts_.with;
   const bool lagging = is_lagging(query);
   Result<Backlog> backlog = Backlog();
-  if (parts_.hints.any()) {
+  // Read before any(), so that a hint that is being stored shows in one of the two.
+  const HintMark mark{parts_.boot, parts_.hints.arrivals()};
+  const bool has_hints = parts_.hints.any();
+  if (!has_hints && !lagging && with.metadata.view()->supports(Feature::single_round_pages))
+    backlog->mark = mark;
+  if (has_hints) {
     auto work = [&db = parts_.db, view = with.metadata.view(), query, self = with.self] {
       return read_backlog(db, *view, query, self);
     };

@@ -8,8 +8,8 @@
 #include "runtime/semaphore.hpp"
 #include "runtime/task.hpp"
 
-#include <cstdint>
-#include <vector>
+#include <map>
+#include <optional>
 
 namespace ouro::kv {
 
@@ -21,12 +21,15 @@ class Surveyor {
     engine::Db& db;
     Lane& lane;  ///< Used only while the node has hints.
     const HintReader& hints;
+    Boot boot = 0;
   };
   explicit Surveyor(Parts parts) : parts_(parts) {}
 
-  /// Sets `query.ignored`. Nodes that have not responded by the deadline are silent.
-  Task<ReplicaSurvey> survey(const cluster::View& view, std::vector<NodeId> nodes,
-                             BacklogQuery query, Instant deadline);
+  /// Asks `node`, which may be this one, and notes its mark.
+  Task<Result<Backlog>> backlog_of(NodeId node, BacklogQuery query, Instant deadline);
+  /// Of the node's latest response on this loop.
+  std::optional<HintMark> last_mark(NodeId node) { return marks_[node]; }
+  [[nodiscard]] const Collaborators& with() const { return parts_.with; }
 
   Task<Result<Backlog>> own_backlog(BacklogQuery query, Instant deadline);
 
@@ -35,6 +38,7 @@ class Surveyor {
 
   Parts parts_;
   Semaphore disk_queue_{lane_queue_max};
+  std::map<NodeId, std::optional<HintMark>> marks_;  // one for each member at most
 };
 
 }  // namespace ouro::kv

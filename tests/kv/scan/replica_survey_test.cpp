@@ -21,9 +21,14 @@ std::shared_ptr<const cluster::View> view_with(std::uint32_t nodes) {
 
 Result<Backlog> silence() { return Error{ErrorCode::timeout, "silent"}; }
 
+Coverage coverage_after(const ReplicaSurvey& survey) {
+  return Coverage(ReplicaSelector(first, ReadDemand::range, [](NodeId) { return PeerStatus(); }),
+                  view_with(5), survey);
+}
+
 Completeness verdict_of(const ReplicaSurvey& survey) {
   const ScanQuorums quorums{{{first, second, third}, 2}};
-  return Coverage(first, view_with(5), survey).judge(0, quorums, [](NodeId) { return true; });
+  return coverage_after(survey).judge(0, quorums, [](NodeId) { return true; });
 }
 
 TEST_CASE("a scan needs R replicas for which no node has hints") {
@@ -77,13 +82,12 @@ TEST_CASE("without fallback nodes, a delete can miss only the put of a minority"
 
 TEST_CASE("all replicas are read beside a node that lags, or is of an older release") {
   const ScanQuorums quorums{{{first, second, third}, 2}};
-  const Reachable all = [](NodeId) { return true; };
   ReplicaSurvey survey;
   survey.add(second, Backlog());
-  CHECK(Coverage(first, view_with(5), survey).choose(quorums, all).size() == 2);
+  CHECK(coverage_after(survey).choose(quorums).size() == 2);
   SECTION("lagging") { survey.add(third, Backlog{{}, false, true}); }
   SECTION("older") { survey.add(fallback, Error{ErrorCode::unsupported, "refused"}); }
-  CHECK(Coverage(first, view_with(5), survey).choose(quorums, all).size() == 3);
+  CHECK(coverage_after(survey).choose(quorums).size() == 3);
   CHECK(verdict_of(survey) == Completeness::complete);
 }
 

@@ -1,8 +1,10 @@
-// Queries through an index: the ordered scan, over that index's rows (rules I2, I3 and I8).
+#include "kv/scan/query_path.hpp"
+
 #include "kv/model/failure.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "kv/scan/list_run.hpp"
+#include "kv/scan/page_attempts.hpp"
 #include "kv/scan/query_cursor.hpp"
 #include "kv/scan/query_round.hpp"
 #include "runtime/coroutine.hpp"
@@ -98,7 +100,7 @@ std::optional<Failure> check_queryable(const cluster::View& view, const std::str
 }
 
 /// One page of a query in the making.
-struct ListPath::QueryRun {
+struct QueryPath::QueryRun {
   Run& run;
   const QueryBody& body;
   const QueryJudge& judge;
@@ -143,7 +145,21 @@ struct ListPath::QueryRun {
   }
 };
 
-Task<Outcome<QueryPage>> ListPath::list_once(const IndexQuery& request, ReplicaSurvey& survey) {
+Task<Outcome<QueryPage>> QueryPath::query(IndexQuery request) {
+  PageAttempts attempts(parts_, request.list, !request.index.empty());
+  auto rejected = co_await attempts.admit();
+  if (rejected) co_return std::move(*rejected);
+  while (true) {
+    Outcome<QueryPage> page = co_await query_once(request, attempts);
+    const bool is_whole = page && page->missed.empty();
+    std::optional<FailureCode> failure;
+    if (!page) failure = page.error().code;
+    const bool again = co_await attempts.must_repeat(failure, is_whole);
+    if (!again) co_return page;
+  }
+}
+
+Task<Outcome<QueryPage>> QueryPath::query_once(const IndexQuery& request, PageAttempts& attempts) {
   const List& list = request.list;
   const QueryBody& body = *request.body;
   ClusterClock& clock = parts_.with.clocks;
@@ -171,11 +187,11 @@ Task<Outcome<QueryPage>> ListPath::list_once(const IndexQuery& request, ReplicaS
     token = token_of_key(view->hash_seed(), list.bucket, bucket, body.prefix);
     order.only_arc = view->arc_of(*token);
   }
-  if (auto absent = check_absences(list, *view, token, parts_.with.self))
-    co_return std::move(*absent);
-  if (list.r != 1U || list.pr > 1) survey = co_await survey_replicas(list, *view, token);
-  const ArcReader::Terms terms{list.quorum()};
-  Run run{list, view, bucket, survey, ArcReader(parts_, terms, survey), std::move(keys)};
+  auto failure = co_await attempts.survey(view, token);
+  if (failure) co_return std::move(*failure);
+  const ReplicaSurvey& survey = attempts.findings();
+  const ArcReader::Parts reading{parts_.with, parts_.source};
+  Run run{list, view, bucket, survey, ArcReader(reading, {list.quorum()}, survey), std::move(keys)};
   order.now = run.now = parts_.with.time();
   run.enough = clock.now() + (list.deadline - clock.now()) / 3;
 
@@ -193,7 +209,7 @@ Task<Outcome<QueryPage>> ListPath::list_once(const IndexQuery& request, ReplicaS
     query.range.end = smaller_end(query.range.end, cursor->position);
   else
     query.range.start = std::max(query.range.start, cursor->position);
-  auto failure = co_await read_rounds(query, std::move(order));
+  failure = co_await read_rounds(query, std::move(order));
   // The rounds before an overloaded one make a short page.
   if (failure && (failure->code != FailureCode::overloaded || query.page.examined == 0))
     co_return std::move(*failure);
@@ -204,7 +220,7 @@ Task<Outcome<QueryPage>> ListPath::list_once(const IndexQuery& request, ReplicaS
   co_return std::move(query.page);
 }
 
-Task<std::optional<Failure>> ListPath::read_rounds(QueryRun& query, NameOrder order) {
+Task<std::optional<Failure>> QueryPath::read_rounds(QueryRun& query, NameOrder order) {
   bool summarizes = query.body.aggregation && !order.query.text.empty();
   query.more = !query.range.empty();
   for (std::uint32_t least = 0; query.more && !query.full();) {
@@ -227,7 +243,7 @@ Task<std::optional<Failure>> ListPath::read_rounds(QueryRun& query, NameOrder or
 }
 
 /// Asks the replicas about the beginning of the query's range.
-Task<Outcome<ToldNames>> ListPath::read_round(QueryRun& query, NameOrder order) {
+Task<Outcome<ToldNames>> QueryPath::read_round(QueryRun& query, NameOrder order) {
   Run& run = query.run;
   const List& list = run.request;
   order.start = query.range.start;
@@ -246,7 +262,7 @@ Task<Outcome<ToldNames>> ListPath::read_round(QueryRun& query, NameOrder order) 
 }
 
 /// Rule I8. Returns false, and changes nothing, if the range needs a verdict on each key.
-Task<Outcome<bool>> ListPath::summarize_round(QueryRun& query, NameOrder order) {
+Task<Outcome<bool>> QueryPath::summarize_round(QueryRun& query, NameOrder order) {
   QueryRun part{query.run, query.body, query.judge, query.index_name, query.range};
   order.query.summarize = true;
   Outcome<ToldNames> rows = co_await read_round(part, order);
@@ -279,7 +295,7 @@ Task<Outcome<bool>> ListPath::summarize_round(QueryRun& query, NameOrder order) 
   co_return true;
 }
 
-Task<std::optional<Failure>> ListPath::judge_round(QueryRun& query, NameOrder order) {
+Task<std::optional<Failure>> QueryPath::judge_round(QueryRun& query, NameOrder order) {
   Outcome<ToldNames> read = co_await read_round(query, std::move(order));
   if (!read) co_return read.error();
   ToldNames& rows = *read;
@@ -327,22 +343,22 @@ Task<std::optional<Failure>> ListPath::judge_round(QueryRun& query, NameOrder or
 }
 
 /// Reads each of `keys` from R primaries, and clears the list.
-Task<std::optional<Failure>> ListPath::examine_individually(Run& run, QueryRound& round,
-                                                            std::vector<std::string_view>& keys) {
+Task<std::optional<Failure>> QueryPath::examine_individually(Run& run, QueryRound& round,
+                                                             std::vector<std::string_view>& keys) {
   std::optional<Failure> failure;
   while (!keys.empty() && !failure) {
     std::vector<Task<void>> reads;
     for (; !keys.empty() && reads.size() < candidates_at_once; keys.pop_back())
       reads.push_back(examine_key(run, round, keys.back(), failure));
-    const Outcome<void> done = co_await batcher_.run(std::move(reads));
+    const Outcome<void> done = co_await parts_.batcher.run(std::move(reads));
     if (!done) co_return done.error();
   }
   co_return failure;
 }
 
-Task<void> ListPath::examine_key(Run& run, QueryRound& round, std::string_view key,
-                                 std::optional<Failure>& failure) {
-  const Outcome<std::vector<PageValue>> records = co_await read_key(run, key, true);
+Task<void> QueryPath::examine_key(Run& run, QueryRound& round, std::string_view key,
+                                  std::optional<Failure>& failure) {
+  const Outcome<std::vector<PageValue>> records = co_await run.read_key(key, true);
   if (!records) {
     failure = records.error();
     co_return;
@@ -351,10 +367,10 @@ Task<void> ListPath::examine_key(Run& run, QueryRound& round, std::string_view k
   if (!judged) failure = query_failure(judged.error());
 }
 
-// The job borrows from the query, which therefore awaits it even after the deadline. The permits of
-// lists_ bound the lane's queue.
-Task<Status> ListPath::examine_records(Run& run, QueryRound& round, std::string_view key,
-                                       const std::vector<PageValue>& records) {
+// The job borrows from the query, which therefore awaits it even after the deadline.
+// PageParts::permits bound the lane's queue.
+Task<Status> QueryPath::examine_records(Run& run, QueryRound& round, std::string_view key,
+                                        const std::vector<PageValue>& records) {
   Result<KeyVerdict> verdict = KeyVerdict();
   if (round.charge_turn(records)) {
     verdict = round.judge(key, records);

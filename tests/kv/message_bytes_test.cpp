@@ -192,8 +192,8 @@ TEST_CASE("scan messages keep their bytes") {
       "0165020161050600000000000000020102030000400000000000858080808080808080010706017401"
       "76016207080000000000000000 0 1");
   request(BacklogQuery{"b", 2, 3, {NodeId(4)}}, "68 01620201030104/ 0 2");
-  reply<BacklogQuery>(Result<Backlog>(Backlog{{NodeId(4)}, false, true}), "69 00010402/ 0 2");
-  reply<BacklogQuery>(Result<Backlog>(Backlog{.mark = HintMark{2, 3}}), "69 000000010203/ 0 2");
+  reply<BacklogQuery>(Result<Backlog>(Backlog{{NodeId(4)}, false, true}), "69 00010402/ 0 1");
+  reply<BacklogQuery>(Result<Backlog>(Backlog{.mark = HintMark{2, 3}}), "69 000000010203/ 1 2");
   // Since level 6, a further byte begins `archive_of`.
   request(BucketQuery{true, "p"}, "66 010170/ 0 1");
   request(BucketQuery{false, "p", "b"}, "66 0001700162/ 1 2");

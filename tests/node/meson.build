@@ -51,6 +51,7 @@ suites += {'node': [
     'loop_queue_test.cpp',
     'list_test.cpp',
     'list_sim_test.cpp',
+    'page_rounds_test.cpp',
     'message_bytes_test.cpp',
     'quorum_test.cpp',
     'quota_test.cpp',

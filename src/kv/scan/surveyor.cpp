@@ -32,8 +32,6 @@ Task<Result<Backlog>> Surveyor::own_backlog(BacklogQuery query, Instant deadline
   // Read before any(), so that a hint that is being stored shows in one of the two.
   const HintMark mark{parts_.boot, parts_.hints.arrivals()};
   const bool has_hints = parts_.hints.any();
-  if (!has_hints && !lagging && with.metadata.view()->supports(Feature::single_round_pages))
-    backlog->mark = mark;
   if (has_hints) {
     auto work = [&db = parts_.db, view = with.metadata.view(), query, self = with.self] {
       return read_backlog(db, *view, query, self);
@@ -42,7 +40,10 @@ Task<Result<Backlog>> Surveyor::own_backlog(BacklogQuery query, Instant deadline
     auto reading = on_lane<Backlog>(parts_.lane, disk_queue_, until, std::move(work));
     backlog = co_await std::move(reading);
   }
-  if (backlog) backlog->lagging = lagging;
+  if (!backlog) co_return backlog;
+  backlog->lagging = lagging;
+  if (!has_hints && !lagging && with.metadata.view()->supports(Feature::single_round_pages))
+    backlog->mark = mark;
   co_return backlog;
 }
 

@@ -1,5 +1,7 @@
 #include "kv/scan/merge_pages.hpp"
 
+#include "kv/model/object.hpp"
+#include "kv/scan/list_items.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
 
@@ -104,6 +106,25 @@ TEST_CASE("the value's bytes come from whoever sent them") {
   ArcPage bearer = page({first}, {PageKey{"a", {page_value(first, "bytes")}, {}}});
   const MergedArc merged = merge_pages({page({first}, {key("a", {first})}), bearer}, false);
   CHECK(merged.keys[0].live[0].value.view() == "bytes");
+}
+
+TEST_CASE("whole records are merged by their entries only where they differ") {
+  const auto whole = [](std::string name, const std::vector<Dot>& dots, DotSet rest = {}) {
+    Object stored = object(dots);
+    stored.rest = std::move(rest);
+    std::string record;
+    for (const SharedBytes& piece : encode_record(stored)) record += piece.view();
+    return PageKey{std::move(name), {page_value(dots.front(), std::move(record))}, {}};
+  };
+  std::vector<ArcPage> pages{
+      page({},
+           {whole("a", {first, second}), whole("b", {first, second}), whole("c", {first, second})}),
+      page({}, {whole("a", {first, second}), whole("b", {first, other}, {second})})};
+  REQUIRE(split_differing_records(pages));
+  const MergedArc merged = merge_pages(std::move(pages), false);
+  REQUIRE(shown(merged) == "a1 b2 c2 ");
+  CHECK(dots_of(*entries_of(merged.keys[0].live)) == std::vector{first, second});
+  CHECK(dots_of(*entries_of(merged.keys[1].live)) == std::vector{first, other});
 }
 
 }  // namespace merge_pages_test

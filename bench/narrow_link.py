@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Measures strong writes on full links, while a job holds a lock in their bucket and one in another.
+"""Measures writes on full links, while jobs hold locks in two strong buckets.
 
     bench/narrow_link.py build/ouro                      16 writers of 1 MB, 20 Mbit/s to each node
     bench/narrow_link.py build/ouro --mbit 10 --forward
 
 The three nodes run in a network namespace of their own. The exit code is 1 if a lock is lost, or if the
-acknowledged strong writes use less than 0.7 of a link."""
+acknowledged writes use less than 0.7 of a link."""
 import argparse
 import collections
 import concurrent.futures
@@ -61,7 +61,7 @@ def measure(options: argparse.Namespace, stack: contextlib.ExitStack) -> bool:
     share = 8 * written / (time.monotonic() - began) / (options.mbit * 1e6)
     kept = sum(job.wait() == 0 for job in jobs)
     print(f"{share:.2f} of {options.mbit} Mbit/s; statuses {dict(statuses)}; {kept} of {len(jobs)} locks kept")
-    return kept == len(jobs) and (options.eventual or share >= SHARE_MIN)
+    return kept == len(jobs) and share >= SHARE_MIN
 
 
 def main() -> None:

@@ -66,7 +66,7 @@ def operations(client: ouro.Client, nodes: list[cluster.Node]) -> list[Callable[
         lambda: documents.put_json(key(), {key(): random.random()}),
         lambda: documents.get(key()),
         lambda: counters.add(key(), 1),
-        lambda: strong.transact([ouro.Compare.exists("turn")], [ouro.Op.delete("turn")], [ouro.Op.put("turn", value())]),
+        lambda: strong.transact([ouro.Compare.exists("t")], [ouro.Op.delete("t")], [ouro.Op.put("t", value())]),
         lambda: lease(strong),
         lambda: reconnect(random.choice(nodes))]
     return mix + key_operations(plain) + key_operations(strong)
@@ -116,7 +116,8 @@ def run(demo: cluster.Cluster, client: ouro.Client, options: argparse.Namespace)
         for node in demo.nodes:
             sizes = sample(node, demo.pid(node.name))
             history[node.name].append(sizes["anonymous"])
-            print(f"minute {minute} {node.name} MiB:", *(f"{name} {size:.1f}" for name, size in sizes.items()), flush=True)
+            columns = (f"{name} {size:.1f}" for name, size in sizes.items())
+            print(f"minute {minute} {node.name} MiB:", *columns, flush=True)
     print(f"{done} operations, {failed} failed")
     for name, by_minute in history.items():
         print(f"{name} MiB an hour, by quarter:", *(f"{slope:+.1f}" for slope in quarter_slopes(by_minute)))
@@ -138,7 +139,8 @@ def main() -> int:
         stack.callback(demo.stop)
         demo.start()
         client = stack.enter_context(ouro.Client([f"{node.host}:{node.port}" for node in demo.nodes]))
-        return 0 if run(demo, client, options) else 1
+        succeeded = run(demo, client, options)
+    return 0 if succeeded else 1
 
 
 if __name__ == "__main__":

@@ -53,6 +53,17 @@ bool is_same_or_later_write(const Dot& dot, const Dot& write) {
   return dot.actor == write.actor && dot.counter >= write.counter;
 }
 
+void clear_earlier_plan(writing::PendingWrite& write) {
+  write.typed = nullptr;
+  write.read_too_few = write.at_fallback_nodes = false;
+  if (!write.repeats) write.also_replaces = {};
+}
+
+/// A repeat has taken effect already, and so cannot be rejected.
+bool needs_admission(const writing::PendingWrite& write) {
+  return !write.waited_for_links && !write.repeats;
+}
+
 /// Its coordinator would delay a bundle's reply while it reads from other replicas. From
 /// Feature::write_sessions on, it leaves a write out of the bundle instead.
 bool is_forwarded_singly(const writing::PendingWrite& write) {
@@ -337,9 +348,7 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
       write->in_fallback_region = fallback.has_value();
     }
   }
-  write->typed = nullptr;
-  write->read_too_few = write->at_fallback_nodes = false;
-  if (!write->repeats) write->also_replaces = {};
+  clear_earlier_plan(*write);
   if (placed.bucket->type != cluster::BucketType::value || order.update != Update::replace) {
     Outcome<std::shared_ptr<const TypedWrite>> typed =
         typed_write_of(order, *placed.bucket, placed.view->feature_level());
@@ -355,8 +364,8 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
   Outcome<NodeList> nodes = candidates(*write);
   if (demands->mark != MarkNeed::none && awaits_mark(write, nodes.has_value())) return;
   if (!nodes) return write->finish(nodes.error());
-  const bool needs_admission = !write->waited_for_links && !write->repeats && !nodes->empty();
-  if (needs_admission && !admission_.admit(write, nodes->front())) return;
+  if (needs_admission(*write) && !nodes->empty() && !admission_.admit(write, nodes->front()))
+    return;
   write->choice = writing::CoordinatorChoice(std::move(*nodes));
   if (!route(write)) stand_in_or_fail(write, quorum_not_met(0, demands->w, false));
 }

@@ -473,17 +473,7 @@ class ShardFeed final : public Feed {
 
 Task<Outcome<std::unique_ptr<Feed>>> open_feed(Subscriptions& subscriptions, BucketRoute route,
                                                Watch watch, Instant deadline) {
-  if (!route.watched)
-    co_return Failure{FailureCode::invalid_argument,
-                      "the bucket cannot be watched; set watch=true for it first"};
-  if (auto failure = route.check_level(watch.values ? "a watch with values" : ""))
-    co_return *failure;
-  if (auto failure =
-          route.check_level(watch.from != 0 ? "a watch from a time" : "", Feature::history))
-    co_return *failure;
-  if (watch.prefix.size() > strong_key_size_max)
-    co_return Failure{FailureCode::invalid_argument,
-                      "a prefix may have up to " + std::to_string(strong_key_size_max) + " bytes"};
+  if (auto failure = check_watch(route, watch)) co_return *failure;
   std::shared_ptr<Subscription> subscription = subscriptions.of(route, watch.values, watch.old);
   if (watch.old && !subscription->client().view()->bucket(route.layout.bucket).old_values)
     co_return Failure{FailureCode::invalid_argument,

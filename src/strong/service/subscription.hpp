@@ -123,4 +123,7 @@ class Subscriptions {
   std::map<std::tuple<Era, bool, bool>, std::weak_ptr<Subscription>> by_bucket_;
 };
 
+/// Why the bucket cannot be subscribed to for `watch`, if it cannot.
+std::optional<Failure> check_watch(const BucketRoute& route, const Watch& watch);
+
 }  // namespace ouro::strong

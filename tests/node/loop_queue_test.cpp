@@ -57,6 +57,21 @@ TEST_CASE("a light tenant's write passes the queue of a heavy one on its replica
   }
 }
 
+TEST_CASE("a coordinator commits a write in its tenant's turn", "[fair]") {
+  Backlog backlog(1);
+  LoopQueue& queue = backlog.world.machine(origin).world().loop(0).queue();
+  queue.set_step_time(10ms);
+  constexpr WorkClass third{102};  // which waits on no replica
+  const WorkScope scope(third);
+  for (int i = 0; i < 100; ++i) queue.push([] {});
+  const auto slow = backlog.put(third, "third"), quick = backlog.put(light, "light");
+  backlog.world.scheduler().run_for(400ms);
+  CHECK(succeeded(quick));
+  CHECK_FALSE(slow->has_value());
+  backlog.world.scheduler().run_for(2s);
+  CHECK(succeeded(slow));
+}
+
 TEST_CASE("no write that began before a lock is acknowledged after the drain", "[fair]") {
   for (const std::size_t loops : {1U, 2U}) {
     Backlog backlog(loops);

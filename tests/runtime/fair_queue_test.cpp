@@ -10,6 +10,8 @@
 #include "tests/support/catch.hpp"
 #include "tests/support/virtual_time.hpp"
 
+#include <boost/asio/io_context.hpp>
+
 #include <array>
 #include <map>
 #include <memory>
@@ -156,7 +158,7 @@ struct BusyLoop : VirtualTime {
       if (!queue.try_inline()) step();
     }
     poll(of);
-    scheduler.run_for(1s);
+    context.run();
     return static_cast<double>(in_steps.count()) / static_cast<double>(used().count());
   }
   Duration used() const { return work.time.time_since_epoch(); }
@@ -171,11 +173,12 @@ struct BusyLoop : VirtualTime {
     const WorkScope scope(of);
     for (int i = 0; i < 100; ++i) queue.try_inline();
     work.time += 5ms;
-    if (used() < 1s) post_to(scheduler.executor(life), [this, of] { poll(of); });
+    if (used() < 1s) post_to(context.get_executor(), [this, of] { poll(of); });
   }
 
+  asio::io_context context{1};  // unlike the scheduler, it runs posts in order
   WorkClock work{clock};
-  LoopQueue queue{scheduler.executor(life), work};
+  LoopQueue queue{context.get_executor(), work};
   Duration in_steps{};
 };
 

@@ -12,6 +12,7 @@
 #include "kv/model/targets.hpp"
 #include "kv/wire/bundle.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/loop_queue.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -290,7 +291,7 @@ void WritePipeline::flush() {
     work.spawn(prepare(write, write->lookup, FirstFetch::digest));
   lookups_.flush(work);
   for (writing::Group& group : commits_.take())
-    if (work) commit(std::move(group), work);
+    if (work) commit_in_turn(std::move(group), work);
   for (writing::Group& group : forwards_.take())
     if (work) forward(std::move(group), work);
   replicator_.flush(work);
@@ -613,8 +614,21 @@ void WritePipeline::queue_commit(WritePtr write) {
   commits_.add(std::move(write), home, bytes);
 }
 
-void WritePipeline::commit(writing::Group group, const Nursery::Ticket& work) {
+// This is most of a coordinator's work for a write, so it is a step of its own.
+void WritePipeline::commit_in_turn(writing::Group group, const Nursery::Ticket& work) {
+  constexpr std::size_t few_writes = 16;
   const WorkScope scope(group.work_class);
+  LoopQueue& queue = with_.loop.queue();
+  if (queue.try_inline(group.writes.size() <= few_writes ? StepSize::small : StepSize::large))
+    return commit(std::move(group), work);
+  queue.push([this, queued = std::move(group), work]() mutable {
+    std::erase_if(queued.writes,
+                  [](const WritePtr& w) { return w->phase == writing::Phase::done; });
+    commit(std::move(queued), work);
+  });
+}
+
+void WritePipeline::commit(writing::Group group, const Nursery::Ticket& work) {
   const Instant now = with_.loop.clock().now();
   const TimeSpan time = with_.clocks.span();
   std::vector<LocalWrite> locals;

@@ -76,6 +76,7 @@ class WritePipeline {
   void on_verdict(const WritePtr& write, writing::DigestLookup::Verdict verdict);
   Task<void> prepare(WritePtr write, Lookup lookup, FirstFetch first);
   void queue_commit(WritePtr write);
+  void commit_in_turn(writing::Group group, const Nursery::Ticket& work);
   void commit(writing::Group group, const Nursery::Ticket& work);
   void on_progress(Commit& commit, std::vector<WriteProgress> reports);
 

@@ -156,6 +156,14 @@ TEST_CASE("only the links of a quorum hold eventual writes back", "[link]") {
     CHECK(s.burst_rate() > 20);
     CHECK(s.rejected.empty());
   }
+  SECTION("a narrow link to one coordinator, from a node that is no replica") {
+    Stage s("eu:1,us:3", "us:3");
+    s.value = SharedBytes(std::string(100'000, 'v'));
+    s.narrow(n1, s.replicas("0").front());
+    s.load(1s);
+    CHECK(s.load(1s) > 10);
+    CHECK(s.rejected.empty());
+  }
   SECTION("a narrow link to another region") {
     Stage s("eu:3,us:3", "eu:3,us:3");
     s.narrow_regions();

@@ -51,6 +51,11 @@ bool WriteAdmission::is_full(NodeId peer, bool large) const {
   return link.window.room(with_.loop.clock().now()) <= ahead && with_.loop.peers().reachable(peer);
 }
 
+bool WriteAdmission::is_congested(NodeId peer) const {
+  const auto found = links_.find(peer);
+  return found != links_.end() && found->second.has_queue && is_full(peer, true);
+}
+
 bool WriteAdmission::has_room(const PendingWrite& write, NodeId coordinator) const {
   const bool large = is_large_write(size_of(write.order));
   if (coordinator != with_.self) return !is_full(coordinator, large);
@@ -129,9 +134,11 @@ void WriteAdmission::sent(NodeId peer, std::size_t writes, std::size_t bytes) {
     if (alive.expired()) return;
     const Instant now = with_.loop.clock().now();
     link.small_in_flight -= probed.small;
-    link.window.probed(with_.watch.round_trip(peer));
+    const Duration base = with_.watch.round_trip(peer);
+    link.window.probed(base);
     link.window.ended(number, reply.has_value(), now);
     transit_ = now - began;
+    link.has_queue = transit_ > base + LinkWindow::queueing_target / 2;
     if (!waiting_.flows().empty()) wake_();
   };
   const WorkScope scope(WorkClass::none);

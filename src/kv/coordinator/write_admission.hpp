@@ -29,6 +29,8 @@ class WriteAdmission {
   bool try_reserve(const WritePtr& write, NodeId coordinator);
   /// False if the write has to wait. update() then returns it, or finishes it as overloaded.
   bool admit(const WritePtr& write, NodeId coordinator);
+  /// Whether the link is full and has a standing queue, so that another coordinator is better.
+  bool is_congested(NodeId peer) const;
   /// Counts a message that was just sent on the foreground lane.
   void sent(NodeId peer, std::size_t writes, std::size_t bytes);
   /// Call when all queued messages have been sent. Returns the writes whose wait has ended.
@@ -44,6 +46,7 @@ class WriteAdmission {
     Bytes reserved;  // admitted, not sent yet
     Bytes unprobed;  // sent, not in the window yet
     std::size_t small_in_flight = 0;
+    bool has_queue = false;  // the latest probe waited for long
   };
   struct Reservation {
     std::weak_ptr<PendingWrite> write;  // empty if it is forwarded, which takes no time

@@ -419,7 +419,8 @@ Outcome<NodeList> WritePipeline::candidates(const writing::PendingWrite& write) 
   if (unmet) return *std::move(unmet);
   NodeList nodes = coordinators_of(write, with_.self, reachable);
   const auto responsive = [this](NodeId node) {
-    return node == with_.self || !(with_.watch.silent(node) || with_.watch.slow(node));
+    return node == with_.self ||
+           !(with_.watch.silent(node) || with_.watch.slow(node) || admission_.is_congested(node));
   };
   if (!std::ranges::all_of(nodes, responsive)) std::ranges::stable_partition(nodes, responsive);
   return nodes;

@@ -58,6 +58,9 @@ executable('serve', 'serve/beast_server.cpp', 'serve/etcd_session.cpp', 'serve/m
   implicit_include_directories: false,
   link_depends: slow_clock, include_directories: here, dependencies: [client, boost, json, cli11])
 
+# The clients of `bench/report --only overload`.
+executable('overload_load', 'overload_load.cpp')
+
 # The clock of `bench/growth month`.
 shared_module('fast_clock', 'fast_clock.cpp', gnu_symbol_visibility: 'default', dependencies: threads)
 

@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 import report_cassandra
 import report_outage
+import report_overload
 import report_peers
 import report_ycsb
 from dynamodb import RATIOS
@@ -110,6 +111,7 @@ SECTIONS: dict[str, Section] = {
     "garage": report_peers.GARAGE,
     "nodes": report_peers.NODES,
     "outage": report_outage.SECTION,
+    "overload": report_overload.SECTION,
 }
 TABLES: dict[str, Callable[[Result], str]] = {
     "ycsb": report_ycsb.tables,

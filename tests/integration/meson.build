@@ -38,6 +38,7 @@ core_tests = [
 
 other_tests = [
   'access',
+  'admission',
   'backup_clock',
   'backup_destination',
   'backup_rate_limit',

@@ -34,6 +34,7 @@ struct Crowd {
     request.head.target = targets.emplace_back(std::move(target));
     request.body = SharedBytes(std::move(body));
     request.received = world.loop(0).clock().now();
+    request.has_hung_up = [gone = hung_up] { return gone; };
     answers.push_back(
         sim::start(cluster.scheduler(), world.life(), cluster.node(n1).http(0).answer(request)));
   }
@@ -45,6 +46,7 @@ struct Crowd {
   }
 
   SimCluster cluster{1, {.nodes = 3, .n = 3, .loops = 1, .arcs = 16}};
+  bool hung_up = false;  // the clients of the next requests
   std::deque<std::string> targets;
   std::deque<HttpRequest> requests;
   std::vector<std::shared_ptr<const std::optional<HttpResponse>>> answers;
@@ -70,6 +72,36 @@ TEST_CASE("batches wait for their turn, and all are carried out") {
     REQUIRE(answer->has_value());
     CHECK((**answer).body.view().find("overloaded") == std::string_view::npos);
   }
+}
+
+TEST_CASE("writes that wait for silent replicas hold up no other request", "[admission]") {
+  Crowd crowd;
+  for (const NodeId other : {NodeId(2), NodeId(3)}) crowd.cluster.network().stall(other, 3s);
+  for (int client = 0; client < 600; ++client)
+    crowd.ask(HttpMethod::put, "/v1/kv/b/k" + std::to_string(client));
+  crowd.cluster.scheduler().run_for(200ms);
+  crowd.ask(HttpMethod::get, "/v1/kv/b/other?r=1");
+  crowd.cluster.scheduler().run_for(50ms);
+  CHECK_FALSE(crowd.answers.front()->has_value());
+  REQUIRE(crowd.answers.back()->has_value());
+  CHECK((**crowd.answers.back()).status == 404);
+  CHECK(crowd.answered(503) == 0);
+}
+
+TEST_CASE("abandoned batches in a standing queue are rejected, and write nothing", "[admission]") {
+  Crowd crowd;
+  constexpr int clients = 40;
+  crowd.hung_up = true;
+  for (int client = 0; client < clients; ++client)
+    crowd.ask(HttpMethod::post, "/v1/batch", batch_of(130, client));
+  for (const NodeId other : {NodeId(2), NodeId(3)}) crowd.cluster.network().stall(other, 500ms);
+  const std::ptrdiff_t served = crowd.answered(200);
+  CHECK(served > 0);
+  CHECK(served < clients);
+  CHECK(crowd.answered(503) == clients - served);
+  for (int client = 0; client < clients; ++client)
+    crowd.ask(HttpMethod::get, "/v1/kv/b/" + std::to_string(client) + "-0");
+  CHECK(crowd.answered(404) == clients - served);
 }
 
 TEST_CASE("large values wait for the engines of all replicas, and all are written and read") {

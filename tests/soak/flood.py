@@ -17,7 +17,12 @@ from schedule import HOME, ROUND_SECONDS, Round
 
 CLIENTS, BATCH_KEYS = 6, 250
 RETRY_PAUSE, SCAN_ATTEMPTS = 0.2, 4
+ABANDONED_BATCHES, PATIENCE_MAX = 40, 0.1
 Contents = dict[str, list[str]]
+
+
+def is_stored(response: Any) -> bool:
+    return all(result["status"] < 300 for result in response["results"])
 
 
 class Flood(Application):
@@ -45,14 +50,19 @@ class Flood(Application):
         time.sleep(RETRY_PAUSE)
         return None
 
-    def write_batch(self, client: str) -> None:
+    def begin_batch(self, client: str) -> tuple[Any, str]:
+        """The ledger's write, and the body of its request."""
         write = self.ledger.begin(client, self.rng.randbytes(16).hex(), time.monotonic())
         put = {"op": "put", "bucket": self.name, "value": write.value}
         if self.consistency:
             put["consistency"] = self.consistency
         operations = [put | {"key": f"{client}-{number}"} for number in range(BATCH_KEYS)]
-        response = self.send("POST", "/v1/batch", json.dumps({"ops": operations}))
-        if response and all(result["status"] < 300 for result in response["results"]):
+        return write, json.dumps({"ops": operations})
+
+    def write_batch(self, client: str) -> None:
+        write, body = self.begin_batch(client)
+        response = self.send("POST", "/v1/batch", body)
+        if response and is_stored(response):
             write.acknowledged = time.monotonic()
 
     def scan_batch(self, client: str) -> bool:
@@ -94,6 +104,20 @@ class Flood(Application):
 
 class StrongFlood(Flood):
     properties = "conflict=strong shards=4"
+
+
+class ImpatientFlood(Flood):
+    """Its clients close their connections soon after sending a batch, and send the next one at once."""
+
+    def abandon_batches(self, node: Any, client: str) -> None:
+        for _ in range(ABANDONED_BATCHES):
+            write, body = self.begin_batch(client)
+            with contextlib.suppress(OSError, http.client.HTTPException), contextlib.closing(node.connect()) as wire:
+                wire.request("POST", "/v1/batch", body, node.headers())
+                wire.sock.settimeout(self.rng.uniform(0.001, PATIENCE_MAX))
+                response = wire.getresponse()
+                if response.status == 200 and is_stored(json.load(response)):
+                    write.acknowledged = time.monotonic()
 
 
 @contextlib.contextmanager

@@ -17,10 +17,10 @@ UNTARGETED = ("key_rotation", "full_quota", "heavy_tenant", "region_cut", "two_b
               *ON_DESTINATION, "runaway_stream")
 # The remote region has only as many nodes as replicas, so it cannot lose one. Cut off, it cannot correct a clock.
 AT_HOME = ("death", "shrink", "two_deaths", "death_beside_cache", "blocked_port", "burst", "clock_skew",
-           "corruption_beside_cache")
+           "corruption_beside_cache", "impatient_clients")
 KINDS = (*ALONE, *DESTRUCTIVE, *RESIZING, "key_rotation", "full_quota", "heavy_tenant", "burst", "conversion",
          *ON_DESTINATION, "region_cut", "slow_disk", "hung_disk", "crash_loop", "cut", "blocked_port",
-         "narrow_link", "clock_skew", "rolling_restart")
+         "narrow_link", "clock_skew", "impatient_clients", "rolling_restart")
 FULL_SECONDS = ROUND_SECONDS * ((len(KINDS) + len(ALONE) + 1) // 2)  # the shortest run that has every kind
 
 

@@ -4,13 +4,16 @@ import functools
 import random
 import subprocess
 import time
+from collections.abc import Callable
 
 import checks
 import events
 from applications import Imports, Reports, Runaway, Votes
 from burst_clients import VALUES, in_process, item_reader, value_reader
 from deployment import Deployment
+from flood import ImpatientFlood
 from harness import OURO, ouro
+from machine import Machine
 from report import in_parallel
 from schedule import Event
 
@@ -43,6 +46,21 @@ def heavy_tenant(cluster, event):
     imports = Imports.for_event(cluster, event)
     in_parallel(imports.load, range(4))
     return imports.check_and_drop
+
+
+def impatient_clients(cluster: Deployment, event: Event, machine: Machine) -> Callable[[], None]:
+    """A user floods one node with batches that it does not wait for. The others' calls must succeed in time."""
+    flood = ImpatientFlood.for_event(cluster, event)
+    clients = [f"c{number}" for number in range(BURST_CLIENTS)]
+    in_parallel(functools.partial(flood.abandon_batches, machine.node.with_token(flood.token)), clients)
+    cluster.report.say(f"{flood.stored()} batches of the impatient clients were acknowledged")
+
+    def unserved() -> list[str]:
+        flood.step("patient")
+        return flood.unserved()
+
+    cluster.expect("the user is served after its flood", unserved)
+    return flood.check_and_drop
 
 
 def runaway_stream(cluster: Deployment, event: Event) -> None:

@@ -90,6 +90,7 @@ def measure_request(request: Request, cores: list[int], seconds: float) -> dict[
             time.sleep(1)
             flood = rates(node, request, CLIENTS, TIMES * capacity, patience, warm_up, seconds)
             figures |= {f"{kind}/{name}": flood[name] / capacity for name in ("sent", "succeeded")}
+        assert node.process
         status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
         bound = figure(r"^ouro_memory_bound_bytes (\S+)", send(node, "GET", "/metrics"))
         return figures | {"peak_mib": figure(r"^VmHWM:\s+(\d+)", status) / 1024, "bound_mib": bound / 2**20}

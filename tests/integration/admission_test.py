@@ -66,9 +66,10 @@ class Admission(process_test.ProcessTest):
         self.require_tcmalloc()
         before = memory(self.process, "RssAnon")
         node, wires = self.process.node, []
+        head = b"PUT /v1/kv/b/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 16000\r\n\r\n"
         for _ in range(3000):  # each holds its buffers and an unfinished body
             wires.append(self.enterContext(socket.create_connection((node.host, node.port), 60)))
-            wires[-1].sendall(b"PUT /v1/kv/b/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 16000\r\n\r\n" + bytes(15999))
+            wires[-1].sendall(head + bytes(15999))
         wait_until(lambda: memory(self.process, "RssAnon") > before + 80 * MIB, 30, "the node has grown")
         for wire in wires:
             wire.close()

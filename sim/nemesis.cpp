@@ -311,7 +311,9 @@ void Nemesis::stutter(NodeId node, Duration pause) {
   constexpr Duration running_time = 50ms;
   const bool is_spared = std::ranges::find(nodes_, node) == nodes_.end();
   if (is_spared || scheduler_.now() + pause > slow_until_) return;
-  if (Machine& machine = victims_.machine(node); machine.running()) machine.pause(pause);
+  // Its kernel still receives. Machine::pause() would lose the packets of each pause.
+  if (Machine& machine = victims_.machine(node); machine.running())
+    scheduler_.pause(machine.world().life(), scheduler_.now() + pause);
   after(pause + running_time, [this, node, pause] { stutter(node, pause); });
 }
 

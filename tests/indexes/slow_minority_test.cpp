@@ -28,6 +28,9 @@ constexpr Duration pause_time = 800ms, running_time = 50ms;
 constexpr Duration notice_time = 3s;
 /// Holds for four reads in five, because a slow node is tried again from time to time.
 constexpr Duration latency_max = 150ms;
+/// A backup must hear every reachable node, first about its hints and then about its replicas. It
+/// may wait for the slow node in each of these rounds, but not for a timeout.
+constexpr Duration backup_latency_max = 2 * (pause_time + running_time);
 constexpr std::size_t samples = 30;
 
 /// A cluster with the indexed and watched bucket `b`, and the bucket `grouped` with partitions.
@@ -69,12 +72,13 @@ class Readers {
     expect_items(keys / groups, "POST", "/v1/query/b/by-group", R"({"where":{"group":1}})");
   }
 
-  /// A write, and the long polls that report it.
+  /// The long polls that report a write, from its acknowledgement on.
   void watch() {
     const std::string poll = "/v1/watch/b?feed=longpoll&timeout=3000&since=";
     if (cursor_.empty()) cursor_ = ok("GET", poll + "now").at("cursor");
     const std::string key = "watched" + std::to_string(random_.next());
     ok("PUT", "/v1/kv/b/" + key, "v");
+    began_ = transport_.elapsed();
     for (int polls = 0;; ++polls) {
       REQUIRE(polls < 10);
       const json changes = ok("GET", poll + cursor_);
@@ -107,9 +111,9 @@ class Readers {
     while (times.size() < samples) {
       // Otherwise the reads would crowd into the moments in which the node runs.
       cluster_.scheduler().run_for(random_.below(850) * 1ms);
-      const Duration began = transport_.elapsed();
+      began_ = transport_.elapsed();
       (this->*read)();
-      if (began >= noticed) times.push_back(transport_.elapsed() - began);
+      if (began_ >= noticed) times.push_back(transport_.elapsed() - began_);
     }
     is_slow_ = false;
     transport_.await(slowness);
@@ -119,9 +123,11 @@ class Readers {
   }
 
  private:
+  /// As sim::Trouble::slow_minority does.
   Task<void> stutter(NodeId slow) {
     while (is_slow_) {
-      cluster_.machine(slow).pause(pause_time);
+      sim::Scheduler& scheduler = cluster_.scheduler();
+      scheduler.pause(cluster_.machine(slow).world().life(), scheduler.now() + pause_time);
       co_await transport_.delay(pause_time + running_time);
     }
   }
@@ -145,6 +151,7 @@ class Readers {
   SimTransport transport_{cluster_};
   SeededRandom random_;
   std::string cursor_;
+  Duration began_{};  // of the read that is being timed
   bool is_slow_ = false;
 };
 
@@ -169,7 +176,8 @@ TEST_CASE("every kind of read avoids a slow minority", "[slow_minority]") {
           story.push_back(kind + " on " + std::to_string(nodes) + " nodes, n" +
                           std::to_string(to_integer(slow)) +
                           " slow: " + std::to_string(latency / 1ms) + " ms");
-          if (latency > latency_max) violations.push_back(story.back());
+          if (latency > (read == &Readers::backup ? backup_latency_max : latency_max))
+            violations.push_back(story.back());
         }
     }
     seeds.report(seed, violations, story);

@@ -149,6 +149,19 @@ TEST_CASE("a queue is served newest first only if it is too long for its deadlin
   CHECK(rig.serve() == 19);
 }
 
+TEST_CASE("the oldest large bodies are evicted only if many are abandoned", "[admission]") {
+  AdmissionRig rig;
+  rig.enqueue(20, {.cost = {.work = 256, .body = 1 << 20}});
+  rig.waiters[0].abandon();
+  CHECK(rig.controller.evict_next(rig.now) == nullptr);
+  for (const std::size_t index : {1, 2}) rig.waiters[index].abandon();
+  for (const std::size_t index : {0, 1, 2, 3}) {
+    CHECK(rig.controller.evict_next(rig.now) == &rig.waiters[index]);
+    CHECK_FALSE(rig.waiters[index].is_queued());
+  }
+  CHECK(rig.controller.evict_next(rig.now) == nullptr);
+}
+
 TEST_CASE("the queues of tenants take turns", "[admission]") {
   AdmissionRig rig;
   rig.enqueue(3, {&rig.first, WorkClass{20}, {}});

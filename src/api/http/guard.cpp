@@ -126,7 +126,7 @@ Continuation Guard::wait_outside(HttpRequest& request, HttpResponse& response,
       const Instant due = std::min(clock_.now() + hangup_check_interval, deadline);
       co_await timer->wait_until(due);
       abandoned = waiter.is_in_standing_queue(clock_.now()) && has_hung_up(request);
-    } while (!waiter.permit && !abandoned && clock_.now() < deadline);
+    } while (waiter.is_queued() && !abandoned && clock_.now() < deadline);
     if (abandoned)
       waiter.abandon();
     else
@@ -134,7 +134,7 @@ Continuation Guard::wait_outside(HttpRequest& request, HttpResponse& response,
     exceeds_share = !abandoned && account && controller_.exceeds_share(account->tenant);
   }
   if (!permit) {
-    if (request.body.size() <= small_body) co_await sleep_until(clock_, request.received + outside);
+    if (demand.cost.body == 0) co_await sleep_until(clock_, request.received + outside);
     response = turn_away(request.head, exceeds_share);
     response.close = false;  // a new connection would only cost more
     co_return;
@@ -145,13 +145,17 @@ Continuation Guard::wait_outside(HttpRequest& request, HttpResponse& response,
 }
 
 void Guard::schedule_admissions() {
-  if (controller_.has_waiters() && !std::exchange(admissions_due_, true))
-    admissions_->call_soon([this] { admit_waiters(); });
+  if (!controller_.has_waiters() || std::exchange(admissions_due_, true)) return;
+  // A loop that is behind first reads all that has arrived, as it does before any timer fires.
+  const Instant now = clock_.now();
+  admissions_->call_at(controller_.is_behind(now) ? now : Instant::min(),
+                       [this] { admit_waiters(); });
 }
 
 void Guard::admit_waiters() {
   admissions_due_ = false;
   const Instant now = clock_.now();
+  while (const auto* const evicted = controller_.evict_next(now)) evicted->timer->wake();
   for (std::size_t work = 0; work < work_per_poll;) {
     const kv::AdmissionController::Waiter* const waiter = controller_.admit_next(now);
     if (waiter == nullptr) {

@@ -36,14 +36,18 @@ std::size_t count_operations(const HttpRequest& request) {
 }  // namespace
 
 kv::RequestCost estimate_cost(const HttpRequest& request, const Route& route) {
-  const std::size_t work = 1 + request.body.size() / operation_bytes;
-  if (route.traffic == RouteTraffic::key) return {work, 0};
-  if (route.path == "/v1/kv/{bucket}")
-    return {route.method == HttpMethod::get ? scan_work : work, 0};
-  if (route.path.starts_with("/v1/query/") || route.path.starts_with("/v1/update/"))
-    return {scan_work, 0};
-  const std::size_t operations = count_operations(request);
-  return {work + operations, operations > free_operations ? operations * operation_memory : 0};
+  const std::size_t size = request.body.size();
+  kv::RequestCost cost{1 + size / operation_bytes, 0, size > HttpHandler::small_body ? size : 0};
+  if (route.traffic == RouteTraffic::key) return cost;
+  if (route.method == HttpMethod::get || route.path.starts_with("/v1/query/") ||
+      route.path.starts_with("/v1/update/")) {
+    cost.work = scan_work;
+  } else if (route.path != "/v1/kv/{bucket}") {
+    const std::size_t operations = count_operations(request);
+    cost.work += operations;
+    if (operations > free_operations) cost.memory = operations * operation_memory;
+  }
+  return cost;
 }
 
 Duration estimate_timeout(const HttpRequest& request) {

@@ -8,7 +8,7 @@ namespace ouro::api {
 
 struct Route;
 
-/// The memory leaves out the body and what a read returns, which have budgets of their own.
+/// It leaves out what a read returns, which has a budget of its own.
 kv::RequestCost estimate_cost(const HttpRequest& request, const Route& route);
 
 /// request_timeout(), or that of a batch's first operation with a timeout if that is longer.

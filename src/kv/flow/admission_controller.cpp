@@ -24,16 +24,17 @@ AdmissionController::Waiter::Waiter(AdmissionController& owner, const Request& o
   queue_began_ = queue.began;
   position_ = queue.waiters.insert(queue.waiters.end(), this);
   queue.work += request.cost.work;
+  queue.bodies += request.cost.body;
   ++owner_.tenant_of(request).inside;
   ++owner_.all_.inside;
 }
 
 AdmissionController::Waiter::~Waiter() {
-  if (admitted_ == Instant::max()) owner_.remove(*this);
+  if (is_queued()) owner_.remove(*this);
 }
 
 bool AdmissionController::Waiter::is_in_standing_queue(Instant now) const {
-  return std::min(now, admitted_) - queue_began_ >= standing_time;
+  return std::min(now, left_) - queue_began_ >= standing_time;
 }
 
 void AdmissionController::Waiter::abandon() {
@@ -59,9 +60,21 @@ AdmissionController::Waiter* AdmissionController::admit_next(Instant now) {
     last_served_ = next->first;
     if (queue.newest_first > 0) --queue.newest_first;
     remove(waiter);
-    waiter.admitted_ = now;
+    waiter.left_ = now;
     waiter.permit = admit(waiter.request);
     return &waiter;
+  }
+  return nullptr;
+}
+
+AdmissionController::Waiter* AdmissionController::evict_next(Instant now) {
+  for (const auto& [key, queue] : queues_) {
+    if (queue.bodies <= limits_.memory / 2) continue;
+    if (2 * queue.newest_first < queue.waiters.size() && !misses_deadlines(queue, now)) continue;
+    Waiter& oldest = *queue.waiters.front();
+    remove(oldest);
+    oldest.left_ = now;
+    return &oldest;
   }
   return nullptr;
 }
@@ -170,6 +183,7 @@ void AdmissionController::remove(Waiter& waiter) {
   const auto found = queues_.find(key_of(waiter.request));
   found->second.waiters.erase(waiter.position_);
   found->second.work -= waiter.request.cost.work;
+  found->second.bodies -= waiter.request.cost.body;
   if (found->second.waiters.empty()) queues_.erase(found);
   --tenant_of(waiter.request).inside;
   --all_.inside;

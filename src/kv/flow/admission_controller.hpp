@@ -19,6 +19,7 @@ namespace ouro::kv {
 struct RequestCost {
   std::size_t work = 1;    ///< In operations on small values.
   std::size_t memory = 0;  ///< Bytes beyond the allowance of its connection.
+  std::size_t body = 0;    ///< Bytes that it holds of the budget for bodies, also while it waits.
 
   /// A tenant's light requests do not wait behind its heavy ones.
   bool is_heavy() const { return work > 16; }
@@ -34,7 +35,8 @@ struct RequestCost {
 class AdmissionController {
  public:
   struct Limits {
-    std::size_t memory = std::size_t{32} << 20;
+    std::size_t memory = std::size_t{32}
+                         << 20;  ///< Also the loop's share of the budget for bodies.
     std::size_t window_min = 256;
     std::size_t window_max = std::size_t{1} << 20;
   };
@@ -79,8 +81,8 @@ class AdmissionController {
     RequestCost cost{};
   };
 
-  /// A place in the queue, from `now` until it is admitted or destroyed. The limit on connections
-  /// bounds the queue.
+  /// A place in the queue, from `now` until it is admitted, evicted or destroyed. The limit on
+  /// connections bounds the queue.
   class Waiter {
    public:
     Waiter(AdmissionController& owner, const Request& request, Instant now, Instant deadline);
@@ -88,13 +90,15 @@ class AdmissionController {
     Waiter(const Waiter&) = delete;
     Waiter& operator=(const Waiter&) = delete;
 
-    /// Whether its queue had not been empty for a while, by `now` or by its admission.
+    /// Whether its queue had not been empty for a while, by `now` or when it left.
     bool is_in_standing_queue(Instant now) const;
+    /// False once it has been admitted or evicted.
+    bool is_queued() const { return left_ == Instant::max(); }
     /// Reports that its client has left.
     void abandon();
 
     Permit permit;           ///< Set by admit_next().
-    Timer* timer = nullptr;  ///< For the caller of admit_next() to wake.
+    Timer* timer = nullptr;  ///< For the caller that ends the wait to wake.
     const Request request;
 
    private:
@@ -102,7 +106,7 @@ class AdmissionController {
     AdmissionController& owner_;
     const Instant arrived_, deadline_;
     Instant queue_began_;
-    Instant admitted_ = Instant::max();
+    Instant left_ = Instant::max();
     std::list<Waiter*>::iterator position_;
   };
 
@@ -114,6 +118,9 @@ class AdmissionController {
   Permit try_admit(const Request& request);
   /// Admits the next waiter for which there is room, or returns null. The queues take turns.
   Waiter* admit_next(Instant now);
+  /// Removes a waiter that would wait in vain while its body keeps newer requests from being read,
+  /// or returns null.
+  Waiter* evict_next(Instant now);
   bool has_waiters() const { return !queues_.empty(); }
   /// Whether tick() is overdue, which means that the loop has not read all that has arrived.
   bool is_behind(Instant now) const;
@@ -134,7 +141,7 @@ class AdmissionController {
   struct Queue {
     Instant began;
     std::list<Waiter*> waiters{};  // the oldest first
-    std::size_t work = 0;
+    std::size_t work = 0, bodies = 0;
     std::size_t newest_first = 0;  // so many admissions more, because waiters were abandoned
   };
   using QueueKey = std::pair<WorkClass, bool>;  // and whether it is for heavy requests

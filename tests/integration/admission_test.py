@@ -50,12 +50,12 @@ class Admission(process_test.ProcessTest):
                 responses.append((response.status, response.read()))
         return responses
 
-    def require_tcmalloc(self):
-        if "tcmalloc" not in pathlib.Path(f"/proc/{self.process.process.pid}/maps").read_text():
+    def skip_if_sanitized(self):
+        if self.is_sanitized(self.process):
             self.skipTest("sanitizers multiply memory use")
 
     def test_a_burst_of_batches_stays_within_the_memory_bound(self):
-        self.require_tcmalloc()
+        self.skip_if_sanitized()
         responses = self.send_together([batch(client % 20, 700) for client in range(CLIENTS)])
         statuses = collections.Counter(status for status, _ in responses)
         self.assertIn(set(statuses), ({200}, {200, 503}))
@@ -63,7 +63,7 @@ class Admission(process_test.ProcessTest):
         self.assertLess(memory(self.process, "VmHWM"), bound, statuses)
 
     def test_memory_returns_to_the_system_after_a_burst(self):
-        self.require_tcmalloc()
+        self.skip_if_sanitized()
         before = memory(self.process, "RssAnon")
         node, wires = self.process.node, []
         head = b"PUT /v1/kv/b/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 16000\r\n\r\n"

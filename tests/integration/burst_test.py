@@ -161,7 +161,7 @@ class Bursts(process_test.ProcessTest):
         server = self.server()
         server.start("--memory-mib", "64")
         process = pathlib.Path(f"/proc/{server.process.pid}")
-        if "tcmalloc" not in (process / "maps").read_text():
+        if self.is_sanitized(server):
             self.skipTest("sanitizers multiply memory use")
         self.fill(server.node)
         bound = self.metric(server, "ouro_memory_bound_bytes") + ALLOWANCE
@@ -181,7 +181,7 @@ class Bursts(process_test.ProcessTest):
         server = self.server()
         server.start("--memory-mib", "16")
         process = pathlib.Path(f"/proc/{server.process.pid}")
-        if "tcmalloc" not in (process / "maps").read_text():
+        if self.is_sanitized(server):
             self.skipTest("sanitizers multiply memory use")
         burst = route("post", 160, "/v1/kv/strong/k{client}?add=1&field=count")
         puts = [("/v1/buckets/strong", {"conflict": "strong", "shards": 16}),

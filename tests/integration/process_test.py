@@ -56,6 +56,11 @@ class ProcessTest(unittest.TestCase):
                     return float(line.split()[-1])
         return -1
 
+    def is_sanitized(self, server):
+        """Sanitizers multiply memory use."""
+        maps = pathlib.Path(f"/proc/{server.process.pid}/maps").read_text()
+        return "libasan" in maps or "libtsan" in maps
+
     def wait_for_log(self, server, text):
         wait_until(lambda: text in server.log.read_text(), WAIT, f"the log has {text!r}")
 
@@ -151,7 +156,7 @@ class OpenFiles(ProcessTest):
 class Memory(ProcessTest):
     def assert_within_bound(self, server, allowance=0):
         proc = pathlib.Path(f"/proc/{server.process.pid}")
-        if "tcmalloc" in (proc / "maps").read_text():  # sanitizers multiply memory use
+        if not self.is_sanitized(server):
             peak = int((proc / "status").read_text().split("VmHWM:")[1].split()[0]) * 1024
             self.assertLess(peak, self.metric(server, "ouro_memory_bound_bytes") + allowance)
 

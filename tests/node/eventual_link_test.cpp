@@ -169,6 +169,15 @@ TEST_CASE("only the links of a quorum hold eventual writes back", "[link]") {
     s.narrow_regions();
     CHECK(s.burst_rate() > 20);
   }
+  SECTION("a narrow link to one relay") {
+    Stage s("eu:1,us:3", "eu:1,us:3");
+    s.value = SharedBytes(std::string(100'000, 'v'));
+    s.scope = cluster::Scope::each;
+    s.narrow(n1, s.replicas("0", "us").front());
+    s.load(1s);
+    CHECK(s.load(1s) > 10);
+    CHECK(s.rejected.empty());
+  }
   SECTION("distance") {
     Stage s("eu:3", "eu:3");
     s.choose_keys(n1);
@@ -180,7 +189,12 @@ TEST_CASE("only the links of a quorum hold eventual writes back", "[link]") {
     Stage s("eu:3", "eu:3");
     s.choose_keys(n1);
     for (const NodeId node : {n2, n3}) s.world.machine(node).lane_timing() = {100ms, 100ms};
-    CHECK(s.burst_rate() > 12);
+    s.load({});
+    const auto before = s.world.network().traffic(n1, n2).bytes;
+    s.start_writers({});
+    s.pass(100ms);  // before any replica has responded
+    CHECK(s.world.network().traffic(n1, n2).bytes - before > writers * value_size);
+    s.await_writers();
   }
 }
 

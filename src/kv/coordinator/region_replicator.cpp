@@ -88,7 +88,9 @@ void RegionReplicator::hedge(const WritePtr& write) {
   const Instant now = with_.loop.clock().now();
   for (const RegionId region : other_regions(*write, with_.self)) {
     const RelayAttempt* const attempt = open_attempt(*write, region);
-    if (attempt != nullptr && now - attempt->sent > 2 * with_.watch.patience(attempt->relay) &&
+    // Behind a queue the votes are late anyway, and another copy would lengthen it.
+    if (attempt == nullptr || admission_.is_congested(attempt->relay)) continue;
+    if (now - attempt->sent > 2 * with_.watch.patience(attempt->relay) &&
         needs_votes(*write, region))
       queue(write, region, true);
   }
@@ -101,6 +103,8 @@ void RegionReplicator::queue(const WritePtr& write, RegionId region, bool awaite
   NodeList untried;
   for (const NodeId node : unanswered(*write, region))
     if (std::ranges::count(write->relays, node, &RelayAttempt::relay) == 0) untried.push_back(node);
+  const auto is_clear = [this](NodeId node) { return !admission_.is_congested(node); };
+  if (awaited) std::ranges::stable_partition(untried, is_clear);
   const std::optional<NodeId> relay = choose_relay(with_, untried);
   if (!relay) return give_up(write, region);
   write->relays.push_back({*relay, with_.loop.clock().now()});

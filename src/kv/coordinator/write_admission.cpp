@@ -66,8 +66,10 @@ bool WriteAdmission::has_room(const PendingWrite& write, NodeId coordinator) con
   return std::ranges::all_of(write.demands.quorums.lists, [&](const cluster::QuorumList& list) {
     const auto is_blocked = [&](NodeId node) {
       if (view.same_region(node, with_.self)) return node != with_.self && is_full(node, large);
-      const NodeList replicas(list.replicas.begin(), list.replicas.end());
-      const auto relay = choose_relay(with_, in_region(view, replicas, view.region_of(node)));
+      NodeList relays = in_region(view, NodeList(list.replicas.begin(), list.replicas.end()),
+                                  view.region_of(node));
+      std::ranges::stable_partition(relays, [this](NodeId each) { return !is_congested(each); });
+      const std::optional<NodeId> relay = choose_relay(with_, relays);
       return relay && reachable(node) && is_full(*relay, large);
     };
     const auto blocked = static_cast<std::size_t>(std::ranges::count_if(list.replicas, is_blocked));
@@ -113,7 +115,7 @@ bool WriteAdmission::admit(const WritePtr& write, NodeId coordinator) {
   const WriteDemands& demands = write->demands;
   const Flow flow{coordinator,   std::move(replicas),   demands.w,        demands.pw,
                   demands.scope, is_large_write(bytes), write->work_class};
-  const Duration time = write->deadline - with_.loop.clock().now();
+  const Duration time = std::max(write->deadline - with_.loop.clock().now(), Duration::zero());
   waiting_.items(flow).push_back({write, bytes, write->deadline - time / 5});
   wake_();
   return false;
@@ -151,8 +153,12 @@ void WriteAdmission::reject_expired(Instant now) {
       {ErrorCode::busy, "the links to the key's replicas are full; nothing was written"});
   for (const auto& entry : waiting_.flows())
     std::erase_if(waiting_.items(entry.first), [&](const Waiting& each) {
-      if (each.expires <= now) each.write->finish(failure);
-      return each.expires <= now;
+      // It needs at least a fifth of its time to cross the link, and at most half.
+      const Duration fifth = each.write->deadline - each.expires;
+      if (each.write->deadline - now > std::clamp(transit_ * 3 / 2, fifth, fifth * 5 / 2))
+        return false;
+      each.write->finish(failure);
+      return true;
     });
 }
 

@@ -9,8 +9,8 @@
 #include "api/strong/strong_call.hpp"
 #include "api/usage/account.hpp"
 #include "dynamodb/stored.hpp"
+#include "kv/scan/late_page.hpp"
 #include "runtime/coroutine.hpp"
-#include "strong/late_page.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -72,7 +72,7 @@ class ReservedPage : public PageBuilder {
 
   /// Ends the page with what it has, instead of failing, if the failure only says that it is late.
   strong::Outcome<void> end_early(const strong::Failure& failure) {
-    if (!strong::ends_page_early(failure, examined())) return failure;
+    if (!kv::ends_page_early(failure.code, examined())) return failure;
     if (!full() && !end_after(last_)) return corrupt_listing();
     return {};
   }

@@ -3,6 +3,7 @@
 #include "kv/model/failure.hpp"
 #include "kv/model/storage_key.hpp"
 #include "kv/model/types/member_key.hpp"
+#include "kv/scan/late_page.hpp"
 #include "kv/scan/list_run.hpp"
 #include "kv/scan/page_attempts.hpp"
 #include "kv/scan/query_cursor.hpp"
@@ -210,8 +211,7 @@ Task<Outcome<QueryPage>> QueryPath::query_once(const IndexQuery& request, PageAt
   else
     query.range.start = std::max(query.range.start, cursor->position);
   failure = co_await read_rounds(query, std::move(order));
-  // The rounds before an overloaded one make a short page.
-  if (failure && (failure->code != FailureCode::overloaded || query.page.examined == 0))
+  if (failure && !ends_page_early(failure->code, query.page.examined))
     co_return std::move(*failure);
   query.page.waited = run.waited;
   if (query.more) query.page.cursor = cursors.encode({query.frontier(), {}});

@@ -1,8 +1,8 @@
 #include "strong/service/index_queries.hpp"
 
 #include "base/hash.hpp"
+#include "kv/scan/late_page.hpp"
 #include "runtime/coroutine.hpp"
-#include "strong/late_page.hpp"
 #include "strong/model/index/index_census.hpp"
 #include "strong/model/index/index_rows.hpp"
 #include "strong/model/index/json_schema.hpp"
@@ -94,7 +94,7 @@ class QueryRun {
         merged = *std::move(owned);
       else
         merged = co_await gather_page(client_, route_, page_read());
-      if (!merged && ends_page_early(merged.error(), page_.examined)) break;
+      if (!merged && kv::ends_page_early(merged.error().code, page_.examined)) break;
       if (auto failure = take(std::move(merged))) co_return *failure;
     } while (more_ && keys_.limit > 0 && bytes_ < kv::query_page_bytes_max &&
              client_.clock().now() < enough);

@@ -7,7 +7,6 @@
 #include "kv/hints/arc_sync.hpp"
 #include "kv/hints/hint_route.hpp"
 #include "kv/wire/call.hpp"
-#include "runtime/inbox.hpp"
 #include "runtime/reply.hpp"
 
 #include <algorithm>
@@ -29,12 +28,11 @@ Task<Status> pause_at(HintSender& sender, std::optional<NodeId> target, bool pau
   co_return Status();
 }
 
-Task<void> level_at(HintService::Shard at, NodeId target, Instant until, std::stop_token stop,
-                    std::shared_ptr<Inbox<Lacking>> told) {
+Task<Result<Lacking>> level_at(HintService::Shard at, NodeId target, Instant until,
+                               std::stop_token stop) {
   Task<Lacking> waiting =
       on_executor(at.loop->executor(), at.wait_for_level(target, until, std::move(stop), {}));
-  const Lacking lacking = co_await std::move(waiting);
-  told->send(lacking);
+  co_return co_await std::move(waiting);
 }
 
 void add(HintReport& sum, HintReport part) {
@@ -242,11 +240,11 @@ Task<Status> HintService::bring_level(NodeId target, Instant deadline) {
   if (target == parts_.self) co_return delivered;
   Lacking all;
   // All loops at once: each takes a round of comparisons.
-  const auto told = std::make_shared<Inbox<Lacking>>(parts_.loop.clock());
+  cluster::FanOut<Lacking> loops(parts_.loop, parts_.nursery, parts_.self, deadline);
   for (const Shard& part : parts_.shards)
-    parts_.nursery.spawn(level_at(part, target, until, parts_.shutdown, told));
-  for (std::size_t left = parts_.shards.size(); left > 0; --left) {
-    const std::optional<Lacking> some = co_await told->next(deadline);
+    loops.start(parts_.self, level_at(part, target, until, parts_.shutdown));
+  const auto responses = co_await loops.collect();
+  for (const auto& [node, request, some] : responses) {
     if (!some) co_return Error{ErrorCode::timeout, "this node is too busy to respond"};
     all.away = all.away || some->away;
     all.writes += some->writes;

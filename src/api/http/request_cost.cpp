@@ -33,6 +33,16 @@ std::size_t count_operations(const HttpRequest& request) {
   return count;
 }
 
+/// The value of the first member "timeout" in a piece of JSON, or zero.
+Duration find_timeout(std::string_view text) {
+  constexpr unsigned milliseconds_max = 60'000;
+  unsigned milliseconds = 0;
+  const std::size_t value = text.find_first_of("0123456789", text.find(R"("timeout")"));
+  if (value != std::string_view::npos)
+    std::from_chars(text.data() + value, text.data() + text.size(), milliseconds);
+  return std::chrono::milliseconds(std::min(milliseconds, milliseconds_max));
+}
+
 }  // namespace
 
 kv::RequestCost estimate_cost(const HttpRequest& request, const Route& route) {
@@ -51,17 +61,13 @@ kv::RequestCost estimate_cost(const HttpRequest& request, const Route& route) {
 }
 
 Duration estimate_timeout(const HttpRequest& request) {
-  constexpr std::string_view member = R"("timeout")";
-  constexpr unsigned milliseconds_max = 60'000;
-  unsigned milliseconds = 0;
-  if (request.head.target == "/v1/batch") {
-    const std::string_view body = request.body.view();
-    const std::size_t value = body.find_first_of("0123456789", body.find(member));
-    if (value != std::string_view::npos)
-      std::from_chars(body.data() + value, body.data() + body.size(), milliseconds);
-  }
-  return std::max<Duration>(request_timeout(request.head),
-                            std::chrono::milliseconds(std::min(milliseconds, milliseconds_max)));
+  const Duration timeout = request_timeout(request.head);
+  if (request.head.target != "/v1/batch") return timeout;
+  // Searching the whole body would double the cost of a rejection.
+  constexpr std::size_t searched = 2 << 10;
+  const std::string_view body = request.body.view();
+  return std::max({timeout, find_timeout(body.substr(0, searched)),
+                   find_timeout(body.substr(body.size() - std::min(body.size(), searched)))});
 }
 
 }  // namespace ouro::api

@@ -11,7 +11,7 @@ struct Route;
 /// It leaves out what a read returns, which has a budget of its own.
 kv::RequestCost estimate_cost(const HttpRequest& request, const Route& route);
 
-/// request_timeout(), or that of a batch's first operation with a timeout if that is longer.
+/// request_timeout(), or that of an operation at either end of a batch if that is longer.
 Duration estimate_timeout(const HttpRequest& request);
 
 }  // namespace ouro::api

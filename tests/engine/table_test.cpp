@@ -182,7 +182,10 @@ struct FullCache {
       items.push_back(put("key " + std::to_string(i), 1,
                           std::string(150, 'v') + std::to_string(random.next())));
     table = tables.table(items);
-    tables.store.partitions.set_budget(128 << 10);
+    // An index that is loaded later would change the capacity.
+    std::uint64_t unlimited = UINT64_MAX;
+    REQUIRE(table->preload(unlimited));
+    tables.store.cache.set_capacity(64 << 10);
     for (std::size_t i = 0; i < items.size() / 2; ++i)
       check_found(find(*table, items[i].key, 1), items[i]);
   }

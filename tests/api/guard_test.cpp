@@ -100,8 +100,9 @@ TEST_CASE("where there is no room a large body is not even read") {
     head.chunked = chunked;
     return node.guard.admit(head).refusal.status;
   };
-  const kv::AdmissionController::Waiter waiter(node.admission, {.cost = {1000, 0}},
-                                               node.clock.now(), node.clock.now() + 4s);
+  const kv::AdmissionController::Waiter waiter(
+      node.admission, {nullptr, node.meter.bucket("b")->work_class, {1000}}, node.clock.now(),
+      node.clock.now() + 4s);
   CHECK(admitted("/v1/kv/b/k", Guard::large_body + 1) == 0);  // the queue may yet clear
   node.scheduler.run_for(3s);
   CHECK(admitted("/v1/kv/b/k", Guard::large_body + 1) == 503);

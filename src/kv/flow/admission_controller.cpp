@@ -1,6 +1,7 @@
 #include "kv/flow/admission_controller.hpp"
 
 #include <algorithm>
+#include <cmath>
 
 namespace ouro::kv {
 namespace {
@@ -96,7 +97,7 @@ void AdmissionController::tick(Instant now, Duration lag) {
     generation_began_ = now;
     ++generation_;
   }
-  if (std::exchange(window_was_full_, false) && !under_pressure_)
+  if (std::exchange(window_was_full_, false) && !under_pressure_ && lag <= tolerated_lag)
     window_ = std::min(2 * window_, limits_.window_max);
 }
 
@@ -107,9 +108,12 @@ void AdmissionController::learn(Instant now) {
   // The target takes ten seconds to recover, so that it seldom outlasts the clients' patience.
   target_ = wasted_ > useful_ ? target_min : std::min(target_ + target_ / 64, target_max);
   under_pressure_ = least_lag_ > tolerated_lag || target_ < target_max;
-  if (under_pressure_)
-    window_ = std::clamp(static_cast<std::size_t>(rate_ * in_seconds(target_)), limits_.window_min,
-                         limits_.window_max);
+  if (under_pressure_) {
+    // The minimum shrinks with the target, or else stalled requests would be replaced ever faster.
+    const double rate_min = static_cast<double>(limits_.window_min) / in_seconds(target_max);
+    const double window = std::ceil(std::max(rate_, rate_min) * in_seconds(target_));
+    window_ = std::min(static_cast<std::size_t>(window), limits_.window_max);
+  }
   useful_ = wasted_ = ticks_ = 0;
   least_lag_ = Duration::max();
   interval_began_ = now;

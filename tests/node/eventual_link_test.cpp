@@ -53,7 +53,7 @@ struct Stage : RegionStage {
   /// Writes go through n1. With `first`, only to keys that this node normally coordinates.
   void choose_keys(std::optional<NodeId> first) {
     for (int key = 0; keys.size() < 2000; ++key) {
-      REQUIRE(key < 100'000);
+      if (key == 100'000) FAIL("the node coordinates too few keys");
       if (!first || replicas(std::to_string(key), "eu").front() == first)
         keys.push_back(std::to_string(key));
     }

@@ -34,12 +34,15 @@ WriteAdmission::WriteAdmission(Collaborators with, Route route, std::function<vo
 WriteAdmission::Link& WriteAdmission::link_to(NodeId peer) {
   if (const auto found = links_.find(peer); found != links_.end()) return found->second;
   // Each new peer clears out the former members, so that they do not accumulate.
-  std::erase_if(links_, [view = with_.metadata.view()](const auto& each) {
+  const std::shared_ptr<const cluster::View> view = with_.metadata.view();
+  std::erase_if(links_, [&view](const auto& each) {
     const Link& link = each.second;
     return view->node(each.first) == nullptr && link.window.is_idle() &&
            link.reserved.small + link.reserved.large == 0;
   });
-  return links_[peer];
+  Link& link = links_[peer];
+  link.has_queue = !view->same_region(peer, with_.self);  // until a probe shows otherwise
+  return link;
 }
 
 bool WriteAdmission::is_full(NodeId peer, bool large) const {
@@ -47,7 +50,14 @@ bool WriteAdmission::is_full(NodeId peer, bool large) const {
   if (found == links_.end()) return false;
   const Link& link = found->second;
   if (!large && link.reserved.small + link.small_in_flight < exempt_bytes_max) return false;
-  const std::size_t ahead = link.reserved.small + (large ? link.reserved.large : 0);
+  std::size_t ahead = link.reserved.small + (large ? link.reserved.large : 0);
+  if (link.has_queue) {
+    // The links to another region are likely to share their bottleneck, and so share a window.
+    const std::shared_ptr<const cluster::View> view = with_.metadata.view();
+    for (const auto& [node, other] : links_)
+      if (node != peer && view->same_region(node, peer) && !view->same_region(node, with_.self))
+        ahead += other.window.in_flight();
+  }
   return link.window.room(with_.loop.clock().now()) <= ahead && with_.loop.peers().reachable(peer);
 }
 

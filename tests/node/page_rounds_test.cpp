@@ -19,11 +19,10 @@ using namespace std::chrono_literals;
 constexpr Duration one_way = 3ms;
 
 /// Bucket `b` has the key "p/old". `reader` is neither a replica nor a holder of that partition,
-/// and has scanned it. Anti-entropy repairs nothing.
+/// and has scanned it.
 class NineNodes {
  public:
-  explicit NineNodes(SimClusterOptions options = {.repair = {.interval = 24h}})
-      : cluster(1, nine(std::move(options))) {
+  explicit NineNodes(SimClusterOptions options = {}) : cluster(1, nine(std::move(options))) {
     settle();
     cluster::BucketProperties properties;
     properties.placement = "/";
@@ -63,8 +62,12 @@ class NineNodes {
     REQUIRE(run(cluster.put(at, std::move(put), 5s)).has_value());
   }
 
-  /// Leaves the acknowledged key "p/new" only in hints, whose delivery is paused.
+  /// Leaves the acknowledged key "p/new" only in hints, whose delivery is paused. So is
+  /// anti-entropy, which would show that the replicas lag.
   void write_to_holders(bool restart_them = false) {
+    for (const NodeId node : cluster.nodes())
+      REQUIRE(sim::run(cluster.scheduler(), cluster.machine(node).world().life(),
+                       cluster.node(node).repair().pause(true), 10s));
     const std::set<NodeId> cut_off(replicas.begin(), replicas.end());
     std::set<NodeId> others(cluster.nodes().begin(), cluster.nodes().end());
     std::erase_if(others, [&](NodeId node) { return cut_off.contains(node); });
@@ -72,12 +75,10 @@ class NineNodes {
     cluster.scheduler().run_for(6s);
     put(*holders.begin(), {"b", "p/new"}, "v", 2);
     cluster.scheduler().run_for(6s);
-    std::erase_if(others, [this](NodeId node) { return holders.contains(node); });
-    cluster.network().unite(cut_off, others);
     for (const NodeId node : restart_them ? holders : std::set<NodeId>()) {
       cluster.shut_down(node);
       cluster.start(node);
-      settle();
+      REQUIRE(cluster.wait(60s, [&] { return cluster.ready(node); }));
     }
     for (const NodeId node : holders) static_cast<void>(run(cluster.pause_hints(node, {}, true)));
     cluster.network().heal();
@@ -102,11 +103,7 @@ class NineNodes {
 
   /// By the reader's scans, including those whose result it has discarded.
   unsigned long keys_read() {
-    sim::SimWorld& world = cluster.machine(reader).world();
-    auto answering =
-        answer_rest(cluster.node(reader).http(0), world.loop(0).clock(), {"GET", "/metrics"});
-    const std::string text(
-        sim::run(cluster.scheduler(), world.life(), std::move(answering), 30s).value().body.view());
+    const std::string text(ask({"GET", "/metrics"}).body.view());
     const std::size_t line = text.find("\nouro_scanned_keys");
     REQUIRE(line != std::string::npos);
     return std::stoul(text.substr(text.find(' ', line)));
@@ -132,6 +129,11 @@ class NineNodes {
   template <class T>
   T run(Task<std::optional<T>> task) {
     return sim::run(cluster.scheduler(), sim::outside, std::move(task), 30s).value().value();
+  }
+  HttpResponse ask(const consistency::RestRequest& request) {
+    sim::SimWorld& world = cluster.machine(reader).world();
+    auto answering = answer_rest(cluster.node(reader).http(0), world.loop(0).clock(), request);
+    return sim::run(cluster.scheduler(), world.life(), std::move(answering), 30s).value();
   }
   std::uint64_t hints() {
     std::uint64_t sum = 0;

@@ -37,14 +37,16 @@ SurveyRound::SurveyRound(Surveyor& surveyor, const cluster::View& view, std::vec
 
 bool SurveyRound::expects_no_hints() const {
   return !found_.has_silent() && std::ranges::count(marks_, std::optional<HintMark>()) == 0 &&
-         !straggler();
+         slow_nodes().empty();
 }
 
-std::optional<NodeId> SurveyRound::straggler() const {
+std::vector<NodeId> SurveyRound::slow_nodes() const {
   const ReplicaSelector selector = selector_for(surveyor_.with(), view_, ReadDemand::range);
-  const auto is_slow = [&selector](NodeId node) { return !selector.is_prompt(node); };
-  if (found_.has_silent() || std::ranges::count_if(nodes_, is_slow) != 1) return std::nullopt;
-  return *std::ranges::find_if(nodes_, is_slow);
+  std::vector<NodeId> slow;
+  for (const NodeId node : nodes_)
+    if (!selector.is_prompt(node)) slow.push_back(node);
+  if (2 * slow.size() >= nodes_.size()) slow.clear();
+  return slow;
 }
 
 Task<ReplicaSurvey> SurveyRound::wait(bool may_skip_straggler) {
@@ -52,7 +54,8 @@ Task<ReplicaSurvey> SurveyRound::wait(bool may_skip_straggler) {
   cluster::WaitPolicy policy;
   policy.done = [&] {
     const auto& pending = fan_out_.pending();
-    return may_skip_straggler && pending.size() == 1 && straggler() == pending.front().node;
+    return may_skip_straggler && pending.size() == 1 && !found_.has_silent() &&
+           std::ranges::count(slow_nodes(), pending.front().node) > 0;
   };
   do {
     policy.until = clock.now() + straggler_poll_interval;

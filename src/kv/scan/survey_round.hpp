@@ -31,8 +31,8 @@ class SurveyRound {
   [[nodiscard]] bool confirms_no_hints() const { return confirmed_ == marks_.size(); }
 
  private:
-  /// The only node that is not prompt, if there is exactly one.
-  [[nodiscard]] std::optional<NodeId> straggler() const;
+  /// Those that are not prompt. None if that is half of them, which rather shows this node's load.
+  [[nodiscard]] std::vector<NodeId> slow_nodes() const;
 
   Surveyor& surveyor_;
   const cluster::View& view_;

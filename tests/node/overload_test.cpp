@@ -76,7 +76,7 @@ TEST_CASE("batches wait for their turn, and all are carried out") {
 
 TEST_CASE("writes that wait for silent replicas hold up no other request", "[admission]") {
   Crowd crowd;
-  for (const NodeId other : {NodeId(2), NodeId(3)}) crowd.cluster.network().stall(other, 3s);
+  for (const NodeId other : {NodeId(2), NodeId(3)}) crowd.cluster.network().stall(other, 500ms);
   for (int client = 0; client < 600; ++client)
     crowd.ask(HttpMethod::put, "/v1/kv/b/k" + std::to_string(client));
   crowd.cluster.scheduler().run_for(200ms);
@@ -85,7 +85,7 @@ TEST_CASE("writes that wait for silent replicas hold up no other request", "[adm
   CHECK_FALSE(crowd.answers.front()->has_value());
   REQUIRE(crowd.answers.back()->has_value());
   CHECK((**crowd.answers.back()).status == 404);
-  CHECK(crowd.answered(503) == 0);
+  CHECK(crowd.answered(201) == 600);
 }
 
 TEST_CASE("abandoned batches in a standing queue are rejected, and write nothing", "[admission]") {

@@ -25,10 +25,15 @@ constexpr unsigned inline_steps_per_turn = 32;
 
 // A turn lasts as long as the loop was busy outside it. But most of that time may be the replies
 // and commits of the tenants' own steps, and making up for those would lengthen every turn further.
-// So a turn makes up in full only for as much time as other work can account for, by these bounds.
+// So a turn makes up only for as much time as other work can account for, by these bounds.
 constexpr Duration exempt_request_time_max = std::chrono::microseconds(200);
 constexpr int follow_up_factor_max = 8;  // time outside the queue, relative to the step's own
 constexpr Duration other_work_max = std::chrono::milliseconds(100);
+
+/// Background work is left out, because its Governor already limits what it costs the tenants.
+bool is_service(WorkClass of) {
+  return of == WorkClass::administration || of == WorkClass::backups || of == WorkClass::watches;
+}
 
 }  // namespace
 
@@ -68,8 +73,7 @@ struct LoopQueue::State : std::enable_shared_from_this<State> {
 
   void wake() {
     const Instant now = clock.now();
-    const Duration outside = std::max(now - outside_since, Duration());
-    const Duration owed = std::min(outside, other_work);
+    const Duration owed = std::clamp(now - outside_since, Duration(), other_work);
     if (polls_left > 0 && owed < turn_time) {
       --polls_left;
       return post_to(executor, Wakeup(*this));
@@ -78,7 +82,7 @@ struct LoopQueue::State : std::enable_shared_from_this<State> {
     other_work -= owed;
     shared = now < shared_until;
     inline_steps = 0;
-    const Duration spent = run_turn(now, std::max(owed, outside / follow_up_factor_max));
+    const Duration spent = run_turn(now, owed);
     if (step_time != Duration() && spent != Duration()) {
       outside_since = now + spent;
       return timer->call_at(outside_since, Wakeup(*this));
@@ -104,7 +108,7 @@ struct LoopQueue::State : std::enable_shared_from_this<State> {
       const Duration cost = step_time + std::clamp(now - began, step_cost_min, step_cost_max);
       steps.charge(of, cost);
       elapsed += cost;
-      if (!is_tenant(of)) add_other_work(follow_up_factor_max * cost);
+      if (is_service(of)) add_other_work(follow_up_factor_max * cost);
       spent += shared || !is_tenant(of) ? cost : step_time;  // a tenant alone gets long turns
     }
     return spent;

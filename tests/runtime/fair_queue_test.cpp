@@ -187,9 +187,9 @@ TEST_CASE("queued steps get half of a loop beside exempt work", "[fair]") {
   CHECK((share > 0.45 && share < 0.55));
 }
 
-TEST_CASE("the tenants' own work outside the queue lengthens turns only a little", "[fair]") {
+TEST_CASE("the tenants' own work outside the queue does not lengthen turns", "[fair]") {
   const double share = BusyLoop().share_beside(heavy);
-  CHECK((share > 0.1 && share < 0.15));
+  CHECK((share > 0 && share < 0.01));
 }
 
 TEST_CASE("waiting steps are destroyed with their world", "[fair]") {

@@ -70,8 +70,9 @@ AdmissionController::Waiter* AdmissionController::admit_next(Instant now) {
 
 AdmissionController::Waiter* AdmissionController::evict_next(Instant now) {
   for (const auto& [key, queue] : queues_) {
-    if (queue.bodies <= limits_.memory / 2) continue;
-    if (2 * queue.newest_first < queue.waiters.size() && !misses_deadlines(queue, now)) continue;
+    // Patient clients would retry at once, and reading their bodies again costs more than it saves.
+    if (queue.bodies <= limits_.memory / 2 || 2 * queue.newest_first < queue.waiters.size())
+      continue;
     Waiter& oldest = *queue.waiters.front();
     remove(oldest);
     oldest.left_ = now;

@@ -13,6 +13,9 @@ namespace ouro::kv {
 
 Task<Result<Backlog>> Surveyor::backlog_of(NodeId node, BacklogQuery query, Instant deadline) {
   const Collaborators& with = parts_.with;
+  // Only scans note marks. Otherwise the OutageMonitor would mostly, but not always, forestall the
+  // comparison of marks, and hide its faults from the simulator.
+  const bool is_of_scan = !query.bucket.empty();
   Result<Backlog> backlog = Backlog();
   if (node == with.self) {
     backlog = co_await own_backlog(std::move(query), deadline);
@@ -21,7 +24,7 @@ Task<Result<Backlog>> Surveyor::backlog_of(NodeId node, BacklogQuery query, Inst
     backlog = co_await call(with.loop.peers(), node, PeerLane::foreground, query, deadline);
     if (backlog || is_response(backlog.error())) watched.answered();
   }
-  if (backlog) marks_[node] = backlog->mark;
+  if (backlog && is_of_scan) marks_[node] = backlog->mark;
   co_return backlog;
 }
 

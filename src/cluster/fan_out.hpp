@@ -68,13 +68,12 @@ class FanOut {
   /// Starts any other exchange with `node`. A node may have several. If the nursery is closed, the
   /// reply is the error closed.
   void start(NodeId node, Task<Result<Reply>> exchange) {
-    if (nursery_.ticket()) return nursery_.spawn(run(node, std::move(exchange)));
-    responses_.push_back({node, sent_++, Error{ErrorCode::closed, "this node is shutting down"}});
-  }
-  /// The same as a task that the caller must await, which saves spawning one.
-  Task<void> run(NodeId node, Task<Result<Reply>> exchange) {
-    pending_.push_back({node, sent_, loop_.clock().now()});
-    return deliver(node, sent_++, std::move(exchange), inbox_);
+    if (nursery_.ticket()) {
+      pending_.push_back({node, sent_, loop_.clock().now()});
+      nursery_.spawn(deliver(node, sent_++, std::move(exchange), inbox_));
+    } else {
+      responses_.push_back({node, sent_++, Error{ErrorCode::closed, "this node is shutting down"}});
+    }
   }
 
   /// Receives responses until none is pending, the deadline passes, or `policy` ends the wait. May

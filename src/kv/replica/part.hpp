@@ -33,10 +33,6 @@ struct Collaborators {
   [[nodiscard]] bool responds(NodeId node) const {
     return node == self || (loop.peers().reachable(node) && !watch.mute(node));
   }
-  /// Whether a peer can be expected to serve a page, which needs this node's epoch.
-  [[nodiscard]] bool serves_pages(NodeId peer) const {
-    return loop.peers().reachable(peer) && !watch.is_stuck(peer, metadata);
-  }
 };
 
 }  // namespace ouro::kv

@@ -20,9 +20,11 @@ Task<Result<Backlog>> Surveyor::backlog_of(NodeId node, BacklogQuery query, Inst
   if (node == with.self) {
     backlog = co_await own_backlog(std::move(query), deadline);
   } else {
-    PeerWatch::Call watched(with.watch, node, CallKind::read);
+    // One late survey in the background must not make a node slow for the writes that follow.
+    std::optional<PeerWatch::Call> watched;
+    if (is_of_scan) watched.emplace(with.watch, node, CallKind::read);
     backlog = co_await call(with.loop.peers(), node, PeerLane::foreground, query, deadline);
-    if (backlog || is_response(backlog.error())) watched.answered();
+    if (watched && (backlog || is_response(backlog.error()))) watched->answered();
   }
   if (backlog && is_of_scan) marks_[node] = backlog->mark;
   co_return backlog;

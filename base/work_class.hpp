@@ -14,9 +14,8 @@ enum class WorkClass : std::uint16_t {
   unlabeled = 2,       ///< Large requests of peers that name no class.
   administration = 3,  ///< Includes metrics.
   backups = 4,         ///< The records that backups read and restores write.
-  watches = 5,
-  mixed = 15,         ///< Small bundles of several tenants.
-  first_tenant = 16,  ///< From here on, hashes of the names of users and buckets.
+  mixed = 15,          ///< Small bundles of several tenants.
+  first_tenant = 16,   ///< From here on, hashes of the names of users and buckets.
   last_tenant = 0x7fff,
 };
 

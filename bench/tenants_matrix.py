@@ -30,6 +30,7 @@ LIGHT_PER_SECOND = 10
 HEAVY_KEYS = 20000
 WATCHERS = 2000
 TIMEOUT = 20
+WATCH_START_SECONDS = 2  # a later start would leave its latencies to the time after the load
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
@@ -101,7 +102,10 @@ async def exchange(streams: Streams, data: bytes) -> bool:
 
 async def start_watch(streams: Streams, bucket: str) -> None:
     streams[1].write(request("GET", f"/v1/watch/{bucket}"))
-    await streams[0].readuntil(b"event: cursor")
+    try:
+        await streams[0].readuntil(b"event: cursor")
+    except asyncio.IncompleteReadError as error:
+        raise ConnectionError(f"a watch did not start: {error.partial!r}") from error
 
 
 async def drain_watch(port: int, started: asyncio.Semaphore) -> None:
@@ -164,7 +168,7 @@ async def time_light(port: int, kind: str, end: float) -> list[float]:
             return served
 
         if kind == "WATCH":
-            await start_watch(watch, "light-watched")
+            await asyncio.wait_for(start_watch(watch, "light-watched"), WATCH_START_SECONDS)
         while not latencies or time.monotonic() < end:
             await asyncio.sleep((0.5 + os.urandom(1)[0] / 256) / LIGHT_PER_SECOND)
             began = time.monotonic()

@@ -32,7 +32,7 @@ constexpr Duration other_work_max = std::chrono::milliseconds(100);
 
 /// Background work is left out, because its Governor already limits what it costs the tenants.
 bool is_service(WorkClass of) {
-  return of == WorkClass::administration || of == WorkClass::backups || of == WorkClass::watches;
+  return of == WorkClass::administration || of == WorkClass::backups;
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "api/http/supervision.hpp"
 #include "api/http/text.hpp"
 #include "api/monitoring/vitals/http_counts.hpp"
+#include "api/usage/account.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/http_deferral.hpp"
 
@@ -53,9 +54,9 @@ Task<HttpResponse> run_route(const Route& route, Call call) {
   return route.action.run(std::move(call));
 }
 
-/// The class of a request that has no tenant. Probes, leases and locks are exempt.
-WorkClass class_of_route(const Route& route) {
-  if (route.traffic == RouteTraffic::watch) return WorkClass::watches;
+/// The class of a request that Guard does not queue. Probes, leases and locks are exempt.
+WorkClass class_of(const Route& route, const Call& call) {
+  if (route.traffic == RouteTraffic::watch) return work_class_of(call.request.head);
   const std::string_view path = route.path;
   const bool probes = path == "/livez" || path == "/readyz" || path == "/startupz";
   if (probes || route.traffic == RouteTraffic::coordination) return WorkClass::none;
@@ -66,7 +67,7 @@ WorkClass class_of_route(const Route& route) {
 }
 
 Task<HttpResponse> run_in_turn(const Route& route, Call call) {
-  current_work_class = class_of_route(route);
+  current_work_class = class_of(route, call);
   co_await call.services.meter.queue().turn(WorkStage::fresh);
   co_return co_await run_route(route, std::move(call));
 }
@@ -74,7 +75,7 @@ Task<HttpResponse> run_in_turn(const Route& route, Call call) {
 /// Guard has already given a tenant's request its turn.
 bool needs_turn(const Route& route, const Call& call) {
   if (route.traffic >= RouteTraffic::key) return false;
-  const WorkScope scope(class_of_route(route));
+  const WorkScope scope(class_of(route, call));
   return !call.services.meter.queue().try_inline();
 }
 

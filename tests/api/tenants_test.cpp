@@ -66,16 +66,27 @@ TEST_CASE("a light request passes heavy ones, which then run without pauses", "[
   CHECK(node.meter.bucket("light")->usage.delayed == 0);
 }
 
+TEST_CASE("a watch waits for the work of its own tenant only", "[tenants]") {
+  Metered node;
+  node.queue.set_step_time(10ms);
+  const WorkScope scope(node.meter.bucket("heavy")->work_class);
+  for (int i = 0; i < 10; ++i) node.queue.push([] {});
+  const auto heavy = node.get("/v1/watch/heavy?feed=x"), light = node.get("/v1/watch/light?feed=x");
+  node.scheduler.run_for(50ms);
+  CHECK(light->has_value());
+  CHECK_FALSE(heavy->has_value());
+  node.scheduler.run_for(100ms);
+  CHECK(heavy->has_value());
+}
+
 TEST_CASE("a request without a tenant waits only for its own class", "[tenants]") {
   const std::vector<std::pair<const char*, WorkClass>> requests{
       {"/v1/buckets", WorkClass::administration},
       {"/v1/backup/records/b?limit=x", WorkClass::backups},
-      {"/v1/watch/b?feed=x", WorkClass::watches},
       {"/v1/leases/b/1?timeout=x", WorkClass::none},
       {"/livez", WorkClass::none}};
   for (const auto& [target, own] : requests) {
-    for (const WorkClass busy :
-         {WorkClass::administration, WorkClass::backups, WorkClass::watches}) {
+    for (const WorkClass busy : {WorkClass::administration, WorkClass::backups}) {
       CAPTURE(target, busy);
       Metered node;
       node.queue.set_step_time(10ms);

@@ -6,6 +6,7 @@
 #include "api/http/event_source.hpp"
 #include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
+#include "api/usage/account.hpp"
 #include "base/work_class.hpp"
 #include "runtime/coroutine.hpp"
 #include "security/authenticator.hpp"
@@ -80,11 +81,12 @@ class EventStream final : public HttpBodySource {
         budget_(call.services.read_budget),
         bucket_(call.name.bucket),
         asked_(call.asked),
+        work_class_(work_class_of(call.request.head)),
         resync_(resync) {}
 
   Task<Result<SharedBytes>> next() override {
     if (said_all_) co_return SharedBytes();
-    current_work_class = WorkClass::watches;
+    current_work_class = work_class_;
     // Waiting before the read holds no values. The next ones may be small, so it never fails.
     if (was_large_ && !ended_) static_cast<void>(co_await await_unsent_room(unsent_, clock_));
     const Duration longest = source_->style().resolves ? resolved_interval : heartbeat;
@@ -136,6 +138,7 @@ class EventStream final : public HttpBodySource {
   const std::shared_ptr<ReadBudget> budget_;
   const std::string bucket_;
   const Asked asked_;
+  const WorkClass work_class_;
   bool resync_;
   std::optional<Instant> cursor_told_;
   bool moved_ = false;  // since the cursor was told

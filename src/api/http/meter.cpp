@@ -73,11 +73,13 @@ void Meter::open(const HttpHead& head, const Match& match, const security::Princ
     accounts.bucket.reset();
   else if (!accounts.bucket || accounts.bucket->name != match.bucket)
     set_bucket(accounts, match.bucket);
-  accounts.work_class = WorkClass::none;
-  if (route.traffic < RouteTraffic::key) return accounts.tenant.reset();
   const std::shared_ptr<Account>& tenant = accounts.user ? accounts.user : accounts.bucket;
+  // In a class of their own, all watches would wait for those of the busiest bucket, whose writes
+  // nothing would hold back.
+  const bool queues = route.traffic >= RouteTraffic::key || route.traffic == RouteTraffic::watch;
+  accounts.work_class = queues && tenant ? tenant->work_class : WorkClass::none;
+  if (route.traffic < RouteTraffic::key) return accounts.tenant.reset();
   if (accounts.tenant != tenant) accounts.tenant = tenant;
-  if (tenant) accounts.work_class = tenant->work_class;
 }
 
 // Parsing the batch is much of the work that has to wait. A wrong guess only changes whose turn the

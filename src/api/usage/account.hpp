@@ -83,6 +83,12 @@ inline RequestAccounts* accounts_of(const HttpHead& head) {
   return accounts != nullptr && accounts->open ? accounts : nullptr;
 }
 
+/// That of the request's tenant, if it is a watch or a request for data.
+inline WorkClass work_class_of(const HttpHead& head) {
+  const RequestAccounts* const accounts = accounts_of(head);
+  return accounts != nullptr ? accounts->work_class : WorkClass::none;
+}
+
 /// Null if the request is not metered.
 inline RequestProfile* profile_of(const HttpHead& head) {
   RequestAccounts* const accounts = accounts_of(head);

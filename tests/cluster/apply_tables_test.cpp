@@ -85,6 +85,26 @@ TEST_CASE("a table is removed only after its deletion has begun, which is final"
   CHECK(state.tables.at("b")->epoch == state.epoch);
 }
 
+TEST_CASE("from level 8, the report of a trigger has dead letters, and ends with its table") {
+  const RecordTrigger with_letters{{"c", "b/orders2/log", 3, 4, 5}};
+  CHECK(check_level(command(with_letters), 7).has_error());
+  for (const std::uint32_t level : {7U, 8U}) {
+    State state = with_orders(level);
+    done(state, RecordTrigger{{"c", "b/orders/log", 3, 4}});
+    if (level == 8) done(state, with_letters);
+    CHECK((decode_state(encode_state(state))->triggers == state.triggers));
+    TableDefinition table = orders_in(state);
+    table.phase = TablePhase::deleting;
+    done(state, SetTable{"b", "orders", done(state, set(table)).epoch});
+    REQUIRE(state.triggers.size() == 1);
+    CHECK(state.triggers[0].key == (level == 8 ? "b/orders2/log" : "b/orders/log"));
+    done(state, DropBucket{"b"});
+    const ShardPlacement shard = state.strong.at("b").shards[0];
+    done(state, ReportShard{"b", 0, shard.group, shard.wanted_at, true});
+    CHECK(state.triggers.empty() == (level == 8));
+  }
+}
+
 TEST_CASE("a cluster at its limit of tables creates none, but changes those that it has") {
   State state = with_orders();
   TableSet full = *state.tables.at("b");

@@ -147,6 +147,9 @@ void restore_odd_voters(State& state, const Origin& origin);
 /// restore has locked is exempt: it is that restore's unfinished copy.
 Status check_unprotected(const State& state, const std::string& bucket, const std::string& prefix);
 
+/// Removes the reports of the triggers of deleted tables. `prefix` is BUCKET/ or BUCKET/TABLE/.
+void forget_trigger_reports(State& state, const std::string& prefix);
+
 /// Stores a definition, and begins or ends its stream if that has changed. Call it after begin().
 void install_table(State& state, const std::string& bucket, TableDefinition table,
                    const Origin& origin);

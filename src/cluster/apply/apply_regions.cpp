@@ -125,6 +125,7 @@ void drop_buckets_stored_only_in(State& state, RegionId region, const Origin& or
     state.successors.erase(name);
     forget_indexes(state, name);
     state.tables.erase(name);
+    forget_trigger_reports(state, name + '/');
     BucketProperties left;
     begin_anew(state, left);
     state.buckets[name] = Bucket{std::move(left), true};

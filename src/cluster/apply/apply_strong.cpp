@@ -285,6 +285,7 @@ void complete_drops(State& state, const Origin& origin) {
     const auto successor = state.successors.extract(name);
     if (successor.empty()) {
       forget_strong(state, name);
+      forget_trigger_reports(state, name + '/');
       state.restore_locks.erase(name);
       state.retry_fences.erase(name);
     }

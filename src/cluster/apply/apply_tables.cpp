@@ -128,6 +128,7 @@ Result<Applied> carry_out(State& state, const SetTable& set, const Origin& origi
     rest.epoch = state.epoch;
     rest.by_name.erase(set.name);
     state.tables[set.bucket] = std::make_shared<const TableSet>(std::move(rest));
+    forget_trigger_reports(state, set.bucket + '/' + set.name + '/');
   }
   std::string what = title + table_change_text(present, *next);
   const bool observed = !*next || (present && is_progress(*present, **next));

@@ -1,5 +1,6 @@
 // The reports of triggers. They are too frequent for the state's audit trail, and for a new epoch:
 // the closing of boots, the move of former keys and the autopilot start over at each.
+#include "base/feature.hpp"
 #include "cluster/apply/apply_parts.hpp"
 #include "cluster/state/rules.hpp"
 
@@ -26,6 +27,12 @@ Status check_new_trigger(const State& state, const TriggerReport& report) {
 }
 
 }  // namespace
+
+void forget_trigger_reports(State& state, const std::string& prefix) {
+  if (!supports(state.feature_level, Feature::dead_letter_reports)) return;
+  std::erase_if(state.triggers,
+                [&](const TriggerReport& each) { return each.key.starts_with(prefix); });
+}
 
 Result<Applied> carry_out(State& state, const RecordTrigger& record, const Origin& /*origin*/) {
   const TriggerReport& report = record.report;

@@ -81,7 +81,10 @@ void fields(auto& io, RaiseEra& v) { io(v.above, bucket_name_field(v.bucket)); }
 void fields(auto& io, RecordBackup& v) { io(v.backup); }
 void fields(auto& io, RecordFollower& v) { io(v.follower); }
 void fields(auto& io, ReportEncryption& v) { io(v.node, fixed_width(v.run), v.encrypted); }
-void fields(auto& io, RecordTrigger& v) { io(v.report, v.remove); }
+void fields(auto& io, RecordTrigger& v) {
+  io(v.report, v.remove);
+  if (io.trailing(v.report.dead_letters != 0)) io(v.report.dead_letters);
+}
 void fields(auto& io, RetireSlots& v) { io(v.first); }
 void fields(auto& io, RenameRegion& v) {
   io(at_most(v.from, StateLimits::name_bytes), at_most(v.to, StateLimits::name_bytes));

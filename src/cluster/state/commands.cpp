@@ -182,6 +182,9 @@ Status check_level(const Command& command, std::uint32_t level) {
   if (step != nullptr && !step->down.empty()) needed = Feature::absent_replicas;
   if (basis_in(command.body) != 0) needed = Feature::property_patches;
   if (uses_table_streams(command.body)) needed = Feature::table_streams;
+  const auto* const trigger = std::get_if<RecordTrigger>(&command.body);
+  if (trigger != nullptr && trigger->report.dead_letters != 0)
+    needed = Feature::dead_letter_reports;
   return require(level, needed,
                  "the cluster is at feature level " + std::to_string(level) + ", and this");
 }

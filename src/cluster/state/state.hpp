@@ -265,6 +265,7 @@ struct TriggerReport {
   std::string key{};               ///< Of its checkpoint: BUCKET/TABLE/NAME.
   std::uint64_t delivered_us = 0;  ///< No earlier record awaits delivery.
   std::uint64_t reported_us = 0;
+  std::uint64_t dead_letters = 0;  ///< Stored at that time. 0 before Feature::dead_letter_reports.
 
   bool operator==(const TriggerReport&) const = default;
 };

@@ -235,8 +235,12 @@ void autopilot_and_tables_fields(auto& io, State& state) {
   if (io.trailing(has_encryption_or_later(state))) encrypted_members_fields(io, state);
   if (io.trailing(!state.triggers.empty() || !state.converted.empty()))
     io(at_most(state.triggers, StateLimits::triggers));
-  if (io.trailing(!state.converted.empty()))
+  const bool has_letters = std::ranges::any_of(
+      state.triggers, [](const TriggerReport& each) { return each.dead_letters != 0; });
+  if (io.trailing(!state.converted.empty() || has_letters))
     io(map_of(state.converted, StateLimits::bucket_names, bucket_name_field));
+  if (io.trailing(has_letters))
+    for (TriggerReport& report : state.triggers) io(report.dead_letters);
 }
 
 Error damaged(const std::string& why) {

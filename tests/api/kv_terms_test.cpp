@@ -71,7 +71,7 @@ TEST_CASE("a parameter that is out of range is named") {
   CHECK(code_of({{"timeout", "0"}}).find("timeout must be") == 0);
   CHECK(code_of({{"pr", "4"}}).find("pr must be a number from 0 to 3") == 0);
   CHECK(code_of({{"durability", "tape"}}).find("durability must be") == 0);
-  CHECK(code_of({{"sloppy", "1"}}).find("sloppy must be") == 0);
+  CHECK(code_of({{"sloppy", "yes"}}).find("sloppy must be") == 0);
   CHECK(code_of({{"consistency", "most"}}).find("consistency must be") == 0);
 }
 

@@ -251,6 +251,22 @@ class KeyTable(ClusterTest):
         self.assertEqual([result.get("warnings") for result in results],
                          [None, ["value does not apply to delete, and was ignored"]])
 
+    def test_a_put_whose_type_is_a_media_range_gets_a_warning(self):
+        for content_type, warns in (("*/*", True), ("image/*; q=1", True), ("text/plain; name*=a", False)):
+            operation = {"op": "put", "key": "range", "value": "{}", "content_type": content_type}
+            answers = [self.ask("POST", "/v1/txn/strong", compact({"then": [operation]}))]
+            for bucket in ("value", "document", "strong"):
+                answers.append(self.send_alone(bucket=bucket, **operation))
+                answers.append(self.ask("POST", f"/v1/kv/{bucket}", "{}", {"Content-Type": content_type}))
+                self.assertEqual("warnings" in self.batch({"bucket": bucket, **operation})[0], warns)
+            for answer in answers:
+                warning = answer.headers.get("ouro-warning", "")
+                self.assertEqual((answer.status < 300, "media range" in warning), (True, warns), answer)
+
+    def test_a_batch_takes_sloppy_as_a_boolean(self):
+        operation = {"op": "put", "bucket": "value", "key": "flag", "value": "v", "sloppy": False}
+        self.assertEqual(self.batch(operation)[0]["status"], 201)
+
     def test_a_patch_with_an_operator_or_a_path_gets_a_warning(self):
         for patch, warns in (('{"$set":{"a":1}}', True), ('{"a.b":1}', True), ('{"$ref":{"a.org":1.5}}', False)):
             operation = {"op": "patch", "key": "literal", "value": patch}

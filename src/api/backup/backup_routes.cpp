@@ -4,6 +4,7 @@
 #include "api/backup/backup_json.hpp"
 #include "api/backup/record_transfer.hpp"
 #include "api/backup/schema_record.hpp"
+#include "api/data/kv_terms.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/request_recorder.hpp"
 #include "api/http/reservation.hpp"
@@ -49,6 +50,19 @@ struct BackupQuery {
   unsigned format = 0;  ///< See backup_format_header. 0: the command does not say.
 };
 
+/// The field that the boolean parameter `name` sets, or null if it is another parameter.
+bool* backup_flag(BackupQuery& query, std::string_view name) {
+  if (name == "repeated") return &query.repeated;
+  if (name == "append") return &query.append;
+  if (name == "remove") return &query.remove;
+  if (name == "missing") return &query.missing;
+  if (name == "empty") return &query.empty;
+  if (name == "leased") return &query.leased;
+  if (name == "snapshot") return &query.snapshot;
+  if (name == "pending") return &query.range.pending;
+  return nullptr;
+}
+
 /// The router has rejected the parameters that a route does not take.
 Checked<BackupQuery> read_backup_query(const Call& call) {
   BackupQuery query;
@@ -78,25 +92,17 @@ Checked<BackupQuery> read_backup_query(const Call& call) {
       query.lock = *id;
       continue;
     }
-    const bool is_token = name == "first" || name == "last";
-    const bool is_flag = name == "repeated" || name == "append" || name == "remove" ||
-                         name == "empty" || name == "leased" || name == "pending" ||
-                         name == "snapshot" || name == "missing";
-    const auto parsed = parse_integer<std::uint64_t>(text, is_token ? 16 : 10);
-    if (!parsed || (is_flag && *parsed > 1)) {
-      const char* const wanted = is_flag ? " must be 0 or 1" : " must be a number";
-      return bad_parameter(name + (is_token ? " must be a token in hexadecimal" : wanted));
+    if (bool* const flag = backup_flag(query, name)) {
+      if (auto problem = api::read_flag(name, text, *flag)) return *std::move(problem);
+      continue;
     }
+    const bool is_token = name == "first" || name == "last";
+    const auto parsed = parse_integer<std::uint64_t>(text, is_token ? 16 : 10);
+    if (!parsed)
+      return bad_parameter(name +
+                           (is_token ? " must be a token in hexadecimal" : " must be a number"));
     const std::uint64_t number = *parsed;
     if (is_token) (name == "first" ? range.first : range.last) = number;
-    if (name == "repeated") query.repeated = number == 1;
-    if (name == "append") query.append = number == 1;
-    if (name == "remove") query.remove = number == 1;
-    if (name == "missing") query.missing = number == 1;
-    if (name == "empty") query.empty = number == 1;
-    if (name == "leased") query.leased = number == 1;
-    if (name == "snapshot") query.snapshot = number == 1;
-    if (name == "pending") range.pending = number == 1;
     if (name == "since") query.since = number;
     if (name == "generation") range.generation = number;
     if (name == "limit") range.limit = number;

@@ -71,8 +71,7 @@ std::optional<Problem> read_other(KvTerms& terms, const std::string& name,
     terms.durability = durability_named(value);
     if (!terms.durability) return bad_parameter("durability must be disk, os or memory");
   } else if (name == "sloppy") {
-    if (value != "true" && value != "false") return bad_parameter("sloppy must be true or false");
-    terms.sloppy = value == "true";
+    return read_flag(name, value, terms.sloppy.emplace());
   } else if (name == "scope") {
     terms.scope = cluster::scope_named(value);
     if (!terms.scope) return bad_parameter("scope must be local, global or each");
@@ -85,7 +84,7 @@ std::optional<Problem> read_other(KvTerms& terms, const std::string& name,
 std::optional<Problem> read_flag(const std::string& name, const std::string& value, bool& flag) {
   flag = value == "1" || value == "true";
   if (flag || value == "0" || value == "false") return std::nullopt;
-  return bad_parameter(name + " must be 0 or 1");
+  return bad_parameter(name + " must be true or false");
 }
 
 std::optional<Problem> read_timeout(const std::string& value, unsigned most, Duration& timeout) {

@@ -66,6 +66,12 @@ bool asks_for_media(std::string_view accept, std::string_view type, std::string_
   return quality > 0 && quality >= media_quality(accept, standard);
 }
 
+std::optional<std::string> media_range_warning(std::string_view content_type) {
+  if (next_item(content_type, ';').find('*') == std::string_view::npos) return std::nullopt;
+  return "the content type is a media range: send the value's own type, such as "
+         "application/octet-stream, and check that the client sent the body unchanged";
+}
+
 unsigned coding_quality(std::string_view accept_encoding, std::string_view coding) {
   const unsigned others = listed_quality(accept_encoding, "*").value_or(0);
   const unsigned identity = listed_quality(accept_encoding, "identity").value_or(others);

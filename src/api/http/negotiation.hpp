@@ -26,6 +26,10 @@ unsigned media_quality(std::string_view accept, std::string_view type);
 /// Whether `accept` names `type` itself, and rates it at least as high as the route's `standard`.
 bool asks_for_media(std::string_view accept, std::string_view type, std::string_view standard);
 
+/// A warning if the type that a value is written with is a media range, such as `image/*`, which
+/// has a meaning only in Accept.
+std::optional<std::string> media_range_warning(std::string_view content_type);
+
 /// The quality that `accept_encoding` gives `coding`, or 0 if an uncompressed response suits the
 /// client better.
 unsigned coding_quality(std::string_view accept_encoding, std::string_view coding);

@@ -1,6 +1,7 @@
 #include "api/keys/key_request.hpp"
 
 #include "api/http/json_body.hpp"
+#include "api/http/negotiation.hpp"
 #include "api/keys/key_options.hpp"
 #include "api/keys/value_response.hpp"
 #include "base/text.hpp"
@@ -59,6 +60,9 @@ std::optional<Problem> decode_options(KeyRequest& request, const Services& servi
   request.deadline = received + request.terms.timeout;
   if (!request.stores_value()) return std::nullopt;
   if (auto problem = decode_write_options(request)) return problem;
+  if (request.verb == KeyVerb::put)
+    if (const auto warning = media_range_warning(request.fields.content_type))
+      request.warnings.push_back(*warning);
   if (request.verb == KeyVerb::patch && request.kind.type != cluster::BucketType::set)
     if (const auto warning = patch_warning(request.value)) request.warnings.push_back(*warning);
   return std::nullopt;

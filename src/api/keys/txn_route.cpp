@@ -3,6 +3,7 @@
 #include "api/data/retry_check.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/json_body.hpp"
+#include "api/http/negotiation.hpp"
 #include "api/http/request_recorder.hpp"
 #include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
@@ -78,11 +79,13 @@ std::optional<Problem> authorize_txn(const Call& call, const strong::Txn& txn) {
   return std::nullopt;
 }
 
-std::optional<std::string> first_patch_warning(const strong::Txn& txn) {
+std::optional<std::string> first_txn_warning(const strong::Txn& txn) {
   for (const auto* const branch : {&txn.then, &txn.otherwise})
-    for (const strong::Operation& operation : *branch)
+    for (const strong::Operation& operation : *branch) {
+      if (auto warning = media_range_warning(operation.content_type)) return warning;
       if (operation.kind == TxnVerb::patch)
         if (auto warning = patch_warning(operation.value)) return warning;
+    }
   return std::nullopt;
 }
 
@@ -114,7 +117,7 @@ Task<HttpResponse> run_txn(Call call) {
     co_return problem_response(*denied, call.asked);
   txn->idempotency_key = fields->idempotency_key;
   txn->caller = strong_caller(call);
-  const std::optional<std::string> warning = first_patch_warning(*txn);
+  const std::optional<std::string> warning = first_txn_warning(*txn);
   Reservation memory(call.services.read_budget, txn_demand(call, *txn));
   if (!memory.granted()) co_await wait_for_memory(call, memory, target->deadline);
   if (!memory.granted()) co_return problem_response(problem_of(too_much_unsent()), call.asked);

@@ -145,6 +145,7 @@ api_cold = {
     'http/json.cpp',
     'http/probe_response.cpp',
     'http/problem.cpp',
+    'http/kind_remedy.cpp',
     'http/region_names.cpp',
     'backup/typed_records.cpp',
   ) + [openapi, webui_source],

@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import select
+import shlex
 import subprocess
 import time
 
@@ -139,6 +140,7 @@ class OneNode(Commands):
                             (["members", "add", document, "k", "a"], "ouro patch wrong-document k"),
                             (["members", "list", counter, "k"], "ouro add wrong-counter k"),
                             (["members", "has", "plain", "k", "a"], "type=set"),
+                            (["members", "list", "plain", "k"], "type=set"),
                             (["patch", "plain", "k", "{}"], "type=document"),
                             (["edit", counter, "k"], "ouro add wrong-counter k"),
                             (["edit", members, "k"], "ouro members add wrong-set k")]:
@@ -146,6 +148,45 @@ class OneNode(Commands):
         self.assertIn("type=counter", self.errors("add", "plain", "k", "1", expect=FAILED))
         for bucket in (document, counter, members):
             self.assertEqual(self.output("scan", bucket), "")
+
+    def remedies(self, bucket, method, target, body, headers):
+        """The commands that the error of a request names, and a function that sends it again."""
+        def send():
+            return self.cluster.nodes[0].ask(method, target.format(bucket), body, headers)
+        return [shlex.split(line) for line in re.findall(r"ouro (bucket [^;]+)", send().json()["detail"])], send
+
+    def test_every_remedy_of_an_error_works(self):
+        add = ("POST", "/v1/kv/{}/k?add=1", None, {})
+        conditional = ("PUT", "/v1/kv/{}/k", "1", {"If-None-Match": "*"})
+        transaction = ("POST", "/v1/txn/{}", '{"then":[{"op":"put","key":"k","value":"1"}]}', {})
+        for number, (properties, request, first, converts) in enumerate([
+                ([], add, "type=counter", True),
+                ([], ("PATCH", "/v1/kv/{}/k", '{"a":1}', {}), "type=document", True),
+                ([], ("PATCH", "/v1/kv/{}/k", '{"add":["a"]}', {"Ouro-Type": "set"}), "type=set", False),
+                ([], ("POST", "/v1/kv/{}/k?add=1&w=1", None, {}), "type=counter", False),
+                ([], ("POST", "/v1/kv/{}/k?add=1&field=n", None, {}), "conflict=strong", True),
+                ([], transaction, "conflict=strong", True),
+                (["conflict=lww"], add, "type=counter", True),
+                (["require_context=true"], add, "type=counter", True),
+                (["require_context=true", "w=1"], conditional, "conflict=strong", True),
+                (["type=document"], transaction, "conflict=strong", True),
+                (["type=set"], conditional, "conflict=strong", False)]):
+            with self.subTest(properties=properties, request=request):
+                empty, used = f"empty-{number}", f"used-{number}"
+                for bucket in (empty, used) if properties else ():
+                    self.run_command("bucket", "set", bucket, *properties)
+                commands, send = self.remedies(empty, *request)
+                self.assertEqual((commands[0][:4], len(commands)), (["bucket", "set", empty, first], 1 + converts))
+                self.run_command(*commands[0])
+                self.assertLess(send().status, 300)
+                if converts:
+                    self.run_command("put", used, "kept", "{}")
+                    commands, send = self.remedies(used, *request)
+                    self.run_command(*commands[1], "--yes")
+                    self.assertLess(send().status, 300)
+                    self.assertEqual(self.output("get", used, "kept"), "{}")
+        self.assertEqual(self.remedies("empty-4", "GET", "/v1/kv/{}/k?member=a", None, {})[0], [])
+        self.assertEqual(self.errors("add", "advised-once", "k", "1", expect=FAILED).count("ouro bucket set"), 1)
 
     def test_an_edit_keeps_numbers_and_concurrent_changes(self):
         bucket = self.bucket("edited", "document")

@@ -1,5 +1,4 @@
 #include "api/http/problem.hpp"
-#include "cluster/state/restore_locks.hpp"
 
 namespace ouro::api {
 namespace {
@@ -89,8 +88,7 @@ Problem key_too_long(std::size_t size) {
 Problem needs_strong_bucket(std::string_view what, std::string_view bucket) {
   return Problem(400, "cas_needs_strong",
                  std::string(what) + " needs a bucket with conflict=strong, and " +
-                     std::string(bucket) +
-                     " is not one; convert it with: " + cluster::convert_command(bucket));
+                     std::string(bucket) + " is not one");
 }
 
 std::string_view title_of(unsigned status) {

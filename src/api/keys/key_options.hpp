@@ -137,6 +137,6 @@ constexpr std::string_view key_parameters(KeyVerb verb) {
 bool uses_option(const KeyRequest& request, const KeyOption& option);
 
 /// Applies the table and the header Ouro-Type to a request whose `kind` is set. Adds its warnings.
-std::optional<Problem> check_options(KeyRequest& request);
+std::optional<Problem> check_options(KeyRequest& request, const Services& services);
 
 }  // namespace ouro::api

@@ -50,7 +50,7 @@ std::optional<Problem> decode_add(KeyRequest& request) {
 
 std::optional<Problem> decode_options(KeyRequest& request, const Services& services,
                                       Instant received) {
-  if (auto problem = check_options(request)) return problem;
+  if (auto problem = check_options(request, services)) return problem;
   if (!request.parameters.empty()) {
     const Checked<KvTerms> terms = read_terms(request.parameters, *services.metadata.view(),
                                               request.name.bucket, services.self);

@@ -1,6 +1,7 @@
 // The status of a strong bucket's shards, and their forced recovery.
 #include "api/admin/cluster_problem.hpp"
 #include "api/http/authorize.hpp"
+#include "api/http/kind_remedy.hpp"
 #include "api/http/routes.hpp"
 #include "api/strong/request_json.hpp"
 #include "api/strong/response_json.hpp"
@@ -13,10 +14,11 @@ namespace ouro::api {
 namespace {
 
 HttpResponse shard_error_response(const Call& call, const Error& error, bool changes) {
-  return problem_response(error.code == ErrorCode::not_found
-                              ? needs_strong_bucket("this request", call.name.bucket)
-                              : problem_of(error, changes),
-                          call.asked);
+  return problem_response(
+      error.code == ErrorCode::not_found
+          ? strong_bucket_advice("this request", *call.services.metadata.view(), call.name.bucket)
+          : problem_of(error, changes),
+      call.asked);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "api/data/kv_terms.hpp"
 #include "api/http/access_gate.hpp"
+#include "api/http/kind_remedy.hpp"
 #include "api/http/routes.hpp"
 #include "api/usage/account.hpp"
 #include "runtime/coroutine.hpp"
@@ -75,7 +76,7 @@ bool is_strong_bucket(const Services& services, std::string_view bucket) {
 
 Checked<strong::Target> strong_target(const Call& call) {
   if (!is_strong_bucket(call.services, call.name.bucket))
-    return needs_strong_bucket("this request", call.name.bucket);
+    return strong_bucket_advice("this request", *call.services.metadata.view(), call.name.bucket);
   for (const auto& [name, value] : call.query) {
     if (name == "order" && value == "token")
       return bad_parameter("order=token does not apply to a strong bucket: it lists in key order");

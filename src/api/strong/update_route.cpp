@@ -6,6 +6,7 @@
 #include "api/data/shard_query.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/json_body.hpp"
+#include "api/http/kind_remedy.hpp"
 #include "api/http/request_recorder.hpp"
 #include "api/http/reservation.hpp"
 #include "api/http/routes.hpp"
@@ -180,8 +181,10 @@ class UpdateRun {
 
 Checked<strong::Target> update_target(const Call& call) {
   if (is_strong_bucket(call.services, call.name.bucket)) return strong_target(call);
-  return Problem(409, "wrong_type",
-                 needs_strong_bucket("an update by query", call.name.bucket).detail);
+  return Problem(
+      409, "wrong_type",
+      strong_bucket_advice("an update by query", *call.services.metadata.view(), call.name.bucket)
+          .detail);
 }
 
 }  // namespace

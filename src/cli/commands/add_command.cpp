@@ -35,7 +35,6 @@ int add_to_key(const KeyCommand& command) {
 void add_addition(CLI::App& app, Chosen& chosen) {
   const auto arguments = std::make_shared<KeyCommand>();
   arguments->what = KeyCommand::What::add;
-  arguments->needed_type = "counter";
   CLI::App& command = add_command(
       app, "add", "Add to a counter, or atomically in a strong bucket, and print the sum",
       "  ouro bucket set views type=counter\n"

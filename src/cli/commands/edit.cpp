@@ -260,7 +260,7 @@ int edit(const EditArguments& arguments) {
   if (type == "document") return edit_document(revision, arguments);
   if (type != "value") {
     say_error(fmt::format("a {} cannot be edited", type),
-              type_hint(type, type, arguments.bucket, arguments.key));
+              type_hint(type, arguments.bucket, arguments.key));
     return conflict;
   }
   if (revision.values().size() <= 1) return edit_and_write(revision, done);

@@ -11,7 +11,6 @@
 #include "cli/process.hpp"
 #include "cli/report.hpp"
 #include "cli/response_parser.hpp"
-#include "cluster/state/restore_locks.hpp"
 #include "json/json_tree.hpp"
 #include "kv/request.hpp"
 #include "net/os/this_process.hpp"
@@ -78,12 +77,8 @@ std::string next_step(const Result<client::Answer>& answer, const KeyCommand& co
                : "the write may or may not have been applied: retry with the same "
                  "--idempotency-key";
   const bool adds = command.what == KeyCommand::What::add;
-  if (answer && command.field &&
-      (answer->code == "wrong_type" || answer->code == "cas_needs_strong"))
-    return "--field needs a strong bucket; convert this one with: " +
-           cluster::convert_command(command.bucket);
-  if (answer && (answer->code == "wrong_type" || (adds && answer->code == "cas_needs_strong")))
-    return type_hint(bucket_type_of(*answer), command.needed_type, command.bucket, command.key);
+  if (answer && answer->code == "wrong_type" && !command.field)
+    return type_hint(bucket_type_of(*answer), command.bucket, command.key);
   if (!answer || answer->code != "quorum_not_met") return "";
   if (adds && bucket_type_of(*answer) != "counter") return "";  // a strong bucket has no -w
   std::string_view smaller = writes ? "-w 1" : "-r 1";

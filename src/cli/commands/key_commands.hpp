@@ -31,7 +31,6 @@ struct KeyCommand {
   std::optional<std::string> lease{};
   bool keep_ttl = false;  ///< --ttl keep
   std::string idempotency_key{};
-  std::string needed_type = "document";  ///< What to suggest if the bucket holds plain values.
   std::string scope{};
   std::optional<std::string> prefix{};  ///< For del, in place of `key`.
   bool renew = false;                   ///< For patch.

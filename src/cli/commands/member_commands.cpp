@@ -85,7 +85,8 @@ int change_members(const MemberArguments& arguments, const char* change) {
 }
 
 int list_members(const MemberArguments& arguments) {
-  const Request request = key_request(arguments, "GET");
+  Request request = key_request(arguments, "GET");
+  request.fields.emplace_back("Ouro-Type", "set");
   return with_client(arguments.reach, request, [&](client::Client& client) -> int {
     std::uint64_t printed = 0;
     bool written = true;
@@ -121,7 +122,6 @@ int has_member(const MemberArguments& arguments) {
 std::shared_ptr<MemberArguments> add_set_operands(CLI::App& command, KeyCommand::What what) {
   auto arguments = std::make_shared<MemberArguments>();
   arguments->what = what;
-  arguments->needed_type = "set";
   command.add_option("BUCKET", arguments->bucket, "A bucket with type=set")->required();
   command.add_option("KEY", arguments->key, "The name of the set")->required();
   add_quorum_options(command, *arguments);

@@ -20,8 +20,7 @@ std::string set_type_command(const std::string& bucket, std::string_view type) {
       with_operands({"ouro", "bucket", "set"}, {bucket, fmt::format("type={}", type)}));
 }
 
-std::string type_hint(std::string_view type, std::string_view wanted, const std::string& bucket,
-                      const std::string& key) {
+std::string type_hint(std::string_view type, const std::string& bucket, const std::string& key) {
   const auto command = [&bucket, &key](std::vector<std::string> words, const char* operand) {
     return shell_command(with_operands(std::move(words), {bucket, key, operand}));
   };
@@ -32,10 +31,7 @@ std::string type_hint(std::string_view type, std::string_view wanted, const std:
   if (type == "set")
     return "the bucket holds sets; change one with ouro members remove, or with: " +
            command({"ouro", "members", "add"}, "MEMBER");
-  return fmt::format(
-      "the bucket holds plain values, which ouro put stores; while it is empty, it can hold {}s "
-      "after: {}",
-      wanted, set_type_command(bucket, wanted));
+  return "";
 }
 
 }  // namespace ouro::cli

@@ -14,9 +14,7 @@ std::string bucket_type_of(const client::Answer& answer);
 /// The command that gives `bucket` the type.
 std::string set_type_command(const std::string& bucket, std::string_view type);
 
-/// Names the commands that change `key` in a bucket of `type`. If that is "value", it also says how
-/// to get a bucket of the type `wanted`.
-std::string type_hint(std::string_view type, std::string_view wanted, const std::string& bucket,
-                      const std::string& key);
+/// Names the commands that change `key` in a bucket of `type`. Empty for "value".
+std::string type_hint(std::string_view type, const std::string& bucket, const std::string& key);
 
 }  // namespace ouro::cli

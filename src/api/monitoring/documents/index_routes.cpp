@@ -2,6 +2,7 @@
 #include "api/admin/cluster_problem.hpp"
 #include "api/admin/index_json.hpp"
 #include "api/admin/metadata_change.hpp"
+#include "api/http/kind_remedy.hpp"
 #include "api/http/routes.hpp"
 #include "api/monitoring/documents/index_builds.hpp"
 #include "api/monitoring/documents/node_documents.hpp"
@@ -103,7 +104,7 @@ std::optional<Problem> problem_with_index(const cluster::View& view, const std::
   const bool is_strong = properties.conflicts == cluster::Conflicts::strong;
   if (!is_strong && (index.unique || !index.prefix.empty()))
     return Problem(409, "wrong_type",
-                   needs_strong_bucket("an index with unique or prefix", bucket).detail);
+                   strong_bucket_advice("an index with unique or prefix", view, bucket).detail);
   if (is_strong && !view.supports(Feature::strong_indexes))
     return problem_of(feature_error(Feature::strong_indexes, "an index on a strong bucket"), false);
   if (index.ignore_case != 0 && !view.supports(Feature::index_v2))

@@ -380,5 +380,71 @@ TEST_CASE("columns are strings unless they are given a type") {
   check_contains(parse(table + "3,1\n", options).error, R"(ends before column "zip")");
 }
 
+ImportOptions of_object() {
+  ImportOptions options = into("b");
+  options.format = ImportFormat::json_object;
+  return options;
+}
+
+TEST_CASE("the names of a JSON object are keys only if the format says so") {
+  const std::string object = "{\n \"a\": {\n  \"n\": 1.10},\n \"b\": \"\\u00e9\", \"c\": 7\n}\n";
+  CHECK(parse(object, of_object()).pairs == R"(a={"n":1.10};b=é;c=7;)");
+  CHECK(parse(object, of_object()).records.at(1).line == 4);
+  check_contains(parse(object).error, "--format json-object");
+  const std::string record = R"({"key":"k","value":"v"})";
+  CHECK(parse(record).pairs == "k=v;");
+  CHECK(parse("{}" + record, of_object()).pairs == "key=k;value=v;");
+  CHECK(parse(R"({"id":1} {"id":2})").error.find("json-object") == std::string::npos);
+  ImportOptions nested = of_object();
+  nested.records_path = {"data", "users"};
+  const Parsed users =
+      parse(R"({"v":1,"data":{"users":{"ann":[1],"bob":true},"x":2},"y":3})", nested);
+  CHECK(users.pairs + users.error == "ann=[1];bob=true;");
+  for (const auto& [text, expected] : Cases{{R"({"a":null})", R"(key "a" is null)"},
+                                            {R"({"":1})", "a name is empty"},
+                                            {R"({"a":1,})", "expected a field name"},
+                                            {R"({"a":"1")", "expected ',' or '}'"},
+                                            {"[]", "expected an object"}})
+    check_contains(parse(text, of_object()).error, expected);
+}
+
+TEST_CASE("an object of keys may have more fields than a record") {
+  std::string object = R"({"first":0)";
+  for (std::size_t i = 0; i < import_fields_max; ++i) object += ",\"" + std::to_string(i) + "\":1";
+  check_contains(parse(object + "}").error, "--format json-object");
+  // The missing brace shows that keys are returned before the object ends.
+  CHECK(parse(object + ",", of_object()).records.size() == import_fields_max + 1);
+}
+
+TEST_CASE("the columns of a table without a header are named by an option") {
+  ImportOptions options = into("b");
+  options.columns = {"key", "value"};
+  for (const auto& [text, expected] : Cases{{"", ""},
+                                            {"a,1\nb, 2", "a=1;b= 2;"},
+                                            {"a, 1\nb, \"2,3\"\n", "a=1;b=2,3;"},
+                                            {"a;1,5;\r\n;;\r\nb;2;\r\n", "a=1,5;b=2;"},
+                                            {"sep=:\na:1,5\n", "a=1,5;"},
+                                            {"{a}\t1\n", "{a}=1;"}}) {
+    const Parsed parsed = parse(text, options);
+    CHECK(parsed.pairs + parsed.error == expected);
+  }
+  for (const auto& [text, expected] : Cases{{"a;1,5\n", "in several ways"},
+                                            {"a,1,2\n", "name every column"},
+                                            {"a,1\nb,1,2\n", R"(line 2: column 3 holds "2")"},
+                                            {"Title\na,1\n", "line 1: the row ends before"},
+                                            {"Key,Value\na,1\n", "pass --header-line 1"}})
+    check_contains(parse(text, options).error, expected);
+  check_contains(parse("a,1\n").error, "--columns");
+  options.header_line = 2;
+  options.columns = {"value", "", "key"};
+  CHECK(parse("Title\nx,y,z\n1,skipped,a\n", options).pairs == "a=1;");
+  options.header_line = 0;
+  options.columns = {"id", "n"};
+  check_contains(parse("a,1\n", options).error, "--columns must name");
+  options.key_field = "id";
+  options.column_types = {{"n", ColumnType::number}};
+  CHECK(parse("a,1\n", options).pairs == R"(a={"id":"a","n":1};)");
+}
+
 }  // namespace
 }  // namespace ouro::cli::interchange_test

@@ -45,6 +45,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   options.generate_keys = (data[0] & 0x82) == 0x80;
   if ((data[0] & 0x40) != 0 && options.stores_whole_records())
     options.column_types = {{"n", ColumnType::number}};
+  if ((data[0] & 0x38) == 0x38 && !options.names_fields())
+    options.format = ImportFormat::json_object;
+  if ((data[0] & 0x38) == 0x30) options.columns = {"key", "value", "id", "name", "n"};
   const std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
   const std::string whole = operations_of(bytes, size, options);
   const std::string pieces = operations_of(bytes, 1 + (data[0] >> 3), options);

@@ -1,6 +1,7 @@
 // `ouro import`: stores the keys of a file.
 #include "cli/commands/interchange_commands.hpp"
 #include "cli/exit_code.hpp"
+#include "cli/interchange/csv_scanner.hpp"
 #include "cli/interchange/files.hpp"
 #include "cli/interchange/importer.hpp"
 #include "cli/interchange/record_input.hpp"
@@ -19,7 +20,7 @@ namespace {
 struct ImportArguments {
   Reach reach;
   ImportOptions options;
-  std::optional<std::string> table;
+  std::optional<std::string> table, columns;
   std::string file, format, delimiter, utc_offset, records, decimal_separator;
   std::vector<std::string> column_types;
   bool dry_run = false;
@@ -31,6 +32,7 @@ Result<ImportOptions> import_options(const ImportArguments& arguments) {
   options.warn = [](const std::string& message) { say("warning: " + escaped(message)); };
   if (arguments.format == "json" || arguments.format == "jsonl")
     options.format = ImportFormat::json;
+  if (arguments.format == "json-object") options.format = ImportFormat::json_object;
   if (arguments.format == "csv" || arguments.format == "tsv") options.format = ImportFormat::csv;
   if (arguments.format == "consul") options.format = ImportFormat::consul;
   if (arguments.format == "etcd") options.format = ImportFormat::etcd;
@@ -38,6 +40,16 @@ Result<ImportOptions> import_options(const ImportArguments& arguments) {
       options.names_fields())
     return misuse(
         "--generate-keys, --key-field and --value-field do not apply to Consul and etcd exports");
+  if (options.format == ImportFormat::json_object && options.names_fields())
+    return misuse(
+        "--generate-keys, --key-field and --value-field do not apply to --format json-object");
+  if (arguments.columns) {
+    TextInput names(source_of(*arguments.columns));
+    Result<CsvRow> row = read_csv_row(names, {});
+    if (!row || row->cells.empty() || names.peek())
+      return misuse("--columns must be names with commas between them, such as key,value");
+    options.columns = std::move(row->cells);
+  }
   if (options.generate_keys && !options.key_field.empty())
     return misuse("--generate-keys and --key-field exclude each other");
   if (!arguments.column_types.empty() && !options.stores_whole_records())
@@ -121,13 +133,17 @@ void add_import(CLI::App& app, Chosen& chosen) {
       add_command(app, "import", "Import keys from an export, JSON, CSV, Consul or etcd",
                   "  ouro import cities.ndjson\n  ouro import cities.csv --bucket towns\n"
                   "  ouro import users.jsonl.gz --bucket users --key-field id\n"
+                  "  ouro import settings.json --bucket settings --format json-object\n"
+                  "  ouro import headerless.csv --bucket towns --columns key,value\n"
                   "  ouro import orders.json.gz --table orders");
   command.add_option("FILE", arguments->file, "Input file, plain or gzipped; - for standard input")
       ->required();
   command.add_option("--bucket", options.bucket,
                      "Import into this bucket instead of the one named in each record");
-  command.add_option("--format", arguments->format, "Input format; by default it is detected")
-      ->check(CLI::IsMember({"json", "jsonl", "csv", "tsv", "consul", "etcd"}));
+  command
+      .add_option("--format", arguments->format,
+                  "Input format; all but json-object, whose names are the keys, are detected")
+      ->check(CLI::IsMember({"json", "jsonl", "json-object", "csv", "tsv", "consul", "etcd"}));
   command.add_option(
       "--key-field", options.key_field,
       "Field, path or column with the key; the whole record becomes the value, as JSON");
@@ -136,8 +152,12 @@ void add_import(CLI::App& app, Chosen& chosen) {
                    "Make a key for each record from its position and contents");
   command
       .add_option("--records", arguments->records,
-                  "Path of the array of records in a JSON object, such as features")
+                  "Path of the records in a JSON object, such as features")
       ->type_name("PATH");
+  command
+      .add_option("--columns", arguments->columns,
+                  "Names of the columns of a table without a header, such as key,value")
+      ->type_name("NAMES");
   command
       .add_option("--column-type", arguments->column_types,
                   "Store a column as number, boolean, json or string; may be repeated")
@@ -164,7 +184,7 @@ void add_import(CLI::App& app, Chosen& chosen) {
                   "Import DynamoDB JSON into this table; FILE may be an AWS export's folder")
       ->excludes("--format", "--key-field", "--value-field", "--generate-keys", "--records",
                  "--column-type", "--decimal-separator", "--header-line", "--delimiter",
-                 "--encoding", "--utc-offset", "--skip-comments");
+                 "--encoding", "--utc-offset", "--skip-comments", "--columns");
   command.add_flag("--dry-run", arguments->dry_run, "Validate the file without importing it");
   add_nodes(command, arguments->reach);
   on_chosen(command, chosen, [arguments] { return run_import(*arguments); });

@@ -31,6 +31,15 @@ std::size_t filled_width(const CsvRow& row) {
       row.cells.rend() - std::find_if_not(row.cells.rbegin(), row.cells.rend(), is_blank_cell));
 }
 
+bool is_padded(const CsvRow& row) {
+  const auto has_space = [](const std::string& cell) { return cell.starts_with(' '); };
+  return row.cells.size() > 1 && std::all_of(row.cells.begin() + 1, row.cells.end(), has_space);
+}
+
+std::string possible_delimiters(const ImportOptions& options) {
+  return options.delimiter == '\0' ? std::string(",;\t|") : std::string(1, options.delimiter);
+}
+
 /// Compares a candidate with the rows `below` it, of which the last is incomplete if `truncated`.
 void compare_with_rows(HeaderCandidate& candidate, TextInput& below, bool truncated) {
   const std::size_t width = filled_width(candidate.row);
@@ -55,7 +64,8 @@ bool has_typed_columns(const CsvRow& row, const ImportOptions& options) {
   });
 }
 
-bool is_header_row(const CsvRow& row, const ImportOptions& options) {
+/// `is_split` is true if the delimiter is known, so that one cell can be a whole row.
+bool is_header_row(const CsvRow& row, const ImportOptions& options, bool is_split) {
   std::set<std::string> names;
   for (const std::string& cell : row.cells) names.insert(column_name(cell));
   const auto has = [&names](const std::string& chosen, const std::string& usual) {
@@ -64,31 +74,27 @@ bool is_header_row(const CsvRow& row, const ImportOptions& options) {
   };
   // No column is known, so only their number tells the header from a title.
   if (options.generate_keys && options.value_field.empty())
-    return names.size() - names.count("") > (options.delimiter != '\0' ? 0U : 1U);
+    return names.size() - names.count("") > (is_split ? 0U : 1U);
   if (!options.generate_keys && !has(options.key_field, "key")) return false;
   if (!options.stores_whole_records())
     return has(options.value_field, "value") ||
            (options.value_field.empty() && names.contains("member"));
-  return row.cells.size() > 1 || options.delimiter != '\0';
+  return row.cells.size() > 1 || is_split;
 }
 
 /// The next row of `input` in each dialect in which it could be a header. Consumes nothing.
 std::vector<HeaderCandidate> header_candidates(TextInput& input, bool truncated,
                                                const ImportOptions& options) {
   const std::string_view text = input.ahead(header_preview_size);
-  const std::string delimiters =
-      options.delimiter == '\0' ? std::string(",;\t|") : std::string(1, options.delimiter);
   std::vector<HeaderCandidate> candidates;
-  for (const char delimiter : delimiters) {
+  for (const char delimiter : possible_delimiters(options)) {
     TextInput unpadded(source_of(text, 1024));
     const Result<CsvRow> plain = read_csv_row(unpadded, {delimiter, false});
     if (!plain || plain->cells.empty()) continue;
-    const auto is_padded = [](const std::string& cell) { return cell.starts_with(' '); };
-    const bool padded = plain->cells.size() > 1 &&
-                        std::all_of(plain->cells.begin() + 1, plain->cells.end(), is_padded);
+    const bool padded = is_padded(*plain);
     TextInput rows(source_of(text, 1024), input.line());
     const Result<CsvRow> row = read_csv_row(rows, {delimiter, padded});
-    if (!row || !is_header_row(*row, options)) continue;
+    if (!row || !is_header_row(*row, options, options.delimiter != '\0')) continue;
     candidates.push_back(
         {*row, {delimiter, padded, options.skip_comments}, has_typed_columns(*row, options)});
     if (options.guesses_header()) compare_with_rows(candidates.back(), rows, truncated);
@@ -132,9 +138,29 @@ Error no_header_row(std::uint64_t line, std::string_view text, const ImportOptio
     columns +=
         " and " + quoted_excerpt(options.value_field.empty() ? "value" : options.value_field);
   return line_error(
-      line, fmt::format("{} is neither JSON nor a CSV header with {}; add a header "
-                        "row, or pass --key-field, --value-field, --header-line or --delimiter",
-                        quoted_excerpt(text), columns));
+      line, fmt::format(
+                "{} is neither JSON nor a CSV header with {}; add a header "
+                "row, or pass --columns, --key-field, --value-field, --header-line or --delimiter",
+                quoted_excerpt(text), columns));
+}
+
+/// How the first rows of a table without a header look with one delimiter.
+struct RowSample {
+  CsvDialect dialect;
+  std::size_t fitting = 0;  ///< Rows with as many columns as the options name.
+};
+
+RowSample sample_rows(std::string_view preview, char delimiter, const ImportOptions& options) {
+  RowSample sample{{delimiter, true, options.skip_comments}};
+  TextInput input(source_of(preview));
+  for (std::size_t i = 0; i < header_sample_rows && input.peek(); ++i) {
+    const Result<CsvRow> row = read_csv_row(input, {delimiter, false, options.skip_comments});
+    if (!row || filled_width(*row) == 0) continue;
+    sample.dialect.padded = sample.dialect.padded && is_padded(*row);
+    const std::size_t width = options.columns.size();
+    if (filled_width(*row) <= width && width <= row->cells.size()) ++sample.fitting;
+  }
+  return sample;
 }
 
 }  // namespace
@@ -176,6 +202,33 @@ Result<CsvDialect> skip_to_header(TextInput& input, const ImportOptions& options
   if (!title.empty())
     options.warn(fmt::format("line {} is the header row; ignoring the text above it", header_line));
   return headers.front().dialect;
+}
+
+Result<CsvDialect> skip_to_rows(TextInput& input, const ImportOptions& options) {
+  if (!is_header_row({0, options.columns}, options, true))
+    return Error{ErrorCode::invalid_argument,
+                 "--columns must name \"key\" and \"value\", or the columns of --key-field and "
+                 "--value-field"};
+  while (input.peek() && input.line() <= options.header_line) skip_title_line(input);
+  std::string delimiters = possible_delimiters(options);
+  if (const std::string_view line = input.ahead(6);
+      line.size() >= 6 && line.starts_with("sep=") && (line[5] == '\r' || line[5] == '\n')) {
+    if (options.delimiter == '\0') delimiters = line.substr(4, 1);
+    skip_title_line(input);
+  }
+  const std::string_view preview = input.ahead(header_preview_size).substr(0, header_preview_size);
+  if (options.columns.size() == 1 || preview.empty()) delimiters.resize(1);
+  std::vector<RowSample> samples;
+  for (const char delimiter : delimiters)
+    samples.push_back(sample_rows(preview, delimiter, options));
+  const RowSample best = std::ranges::max(samples, {}, &RowSample::fitting);
+  if (std::ranges::count(samples, best.fitting, &RowSample::fitting) == 1) return best.dialect;
+  return line_error(
+      input.line(),
+      fmt::format("the rows can be split into the {} columns of --columns {}; {}pass --delimiter",
+                  options.columns.size(),
+                  best.fitting == 0 ? "by no usual delimiter" : "in several ways",
+                  best.fitting == 0 ? "name every column, or " : ""));
 }
 
 }  // namespace ouro::cli

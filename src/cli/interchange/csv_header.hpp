@@ -22,4 +22,8 @@ bool is_blank_cell(const std::string& cell);
 /// name. If they name none, it is the first that the rows below it fit.
 Result<CsvDialect> skip_to_header(TextInput& input, const ImportOptions& options);
 
+/// For a table whose columns `options` name. Consumes the lines up to any header that they replace,
+/// and returns the dialect in which most of the first rows have that many columns.
+Result<CsvDialect> skip_to_rows(TextInput& input, const ImportOptions& options);
+
 }  // namespace ouro::cli

@@ -32,15 +32,17 @@ class CsvRecordReader final : public RecordReader {
         numbers_(options.decimal_separator) {}
 
   Status read_header() {
-    Result<CsvRow> row = read_csv_row(input_, {dialect_.delimiter, dialect_.padded});
+    Result<CsvRow> row = options_.columns.empty()
+                             ? read_csv_row(input_, {dialect_.delimiter, dialect_.padded})
+                             : CsvRow{input_.line(), options_.columns};
     if (!row) return row.error();
     std::set<std::string> seen;
     for (const std::string& cell : row->cells) {
       if (!api::is_utf8(cell)) return not_utf8(row->line, cell);
       if (options_.guesses_header() && looks_numeric(cell))
-        builder_.warn_once(
-            row->line,
-            "this row has numbers, but is read as the header; add a header row if it is a record");
+        builder_.warn_once(row->line,
+                           "this row has numbers, but is read as the header; if it is a record, "
+                           "add a header row or pass --columns");
       std::string name = column_name(cell);
       if (!name.empty() && !seen.insert(name).second)
         return line_error(row->line, "column " + quoted_excerpt(cell) + " appears twice");
@@ -216,10 +218,22 @@ class CsvRecordReader final : public RecordReader {
   }
 
   Status check_row(const CsvRow& row) const {
+    if (!options_.columns.empty() &&
+        std::ranges::equal(row.cells, titles_, {}, column_name, column_name))
+      return line_error(
+          row.line,
+          fmt::format("this row is a header; leave out --columns, or pass --header-line {}",
+                      row.line));
     if (row.cells == titles_) return line_error(row.line, "the header row appears again");
     for (std::size_t i = 0; i < row.cells.size(); ++i) {
       if (i < names_.size() && !names_[i].empty()) {
         if (!api::is_utf8(row.cells[i])) return not_utf8(row.line, titles_[i]);
+      } else if (!options_.columns.empty()) {
+        if (i >= names_.size() && !is_blank_cell(row.cells[i]))
+          return line_error(row.line,
+                            fmt::format("column {} holds {} but is not in --columns; add it, or "
+                                        "quote the cell that contains the delimiter",
+                                        i + 1, quoted_excerpt(row.cells[i])));
       } else if (!is_blank_cell(row.cells[i]) && (i > 0 || options_.stores_whole_records())) {
         // An untitled first column is the row index that data frame libraries write.
         return line_error(
@@ -308,7 +322,8 @@ class CsvRecordReader final : public RecordReader {
 }  // namespace
 
 Result<std::unique_ptr<RecordReader>> csv_records(TextInput input, const ImportOptions& options) {
-  const Result<CsvDialect> dialect = skip_to_header(input, options);
+  const Result<CsvDialect> dialect =
+      options.columns.empty() ? skip_to_header(input, options) : skip_to_rows(input, options);
   if (!dialect) return dialect.error();
   auto reader = std::make_unique<CsvRecordReader>(std::move(input), options, *dialect);
   if (const Status header = reader->read_header(); !header) return header.error();

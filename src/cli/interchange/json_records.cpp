@@ -49,11 +49,15 @@ class JsonRecordReader final : public RecordReader {
   Result<std::optional<ImportRecord>> next() override {
     for (;;) {
       if (place_ == Place::top && !peek_json(input_)) break;
-      Result<std::optional<InputObject>> object = place_ == Place::top ? at_top() : in_array();
-      if (!object) return object.error();
+      Result<std::optional<InputObject>> object = place_ == Place::top      ? at_top()
+                                                  : place_ == Place::object ? in_object()
+                                                                            : in_array();
+      if (!object) return with_advice(object.error(), object.error().code == ErrorCode::busy);
       if (!*object) continue;
+      const bool is_keyless = (*object)->find("key") == nullptr;
       Result<ImportRecord> record = build(**std::move(object));
-      if (!record) return record.error();
+      if (!record) return with_advice(record.error(), is_keyless && !peek_json(input_));
+      first_record_ = false;
       return std::optional(*std::move(record));
     }
     if (input_.error()) return line_error(input_.line(), input_.error()->message);
@@ -61,12 +65,21 @@ class JsonRecordReader final : public RecordReader {
   }
 
  private:
-  enum class Place : std::uint8_t { top, array, etcd_entries };
+  enum class Place : std::uint8_t { top, array, object, etcd_entries };
 
-  /// These two return nothing if they consumed only the structure around records.
+  /// An object of keys and values is never detected, because one record can look the same.
+  Error with_advice(Error error, bool may_hold_keys) const {
+    if (may_hold_keys && first_record_ && place_ == Place::top && !options_.names_fields())
+      error.message += "; if the object's names are the keys, pass --format json-object";
+    return error;
+  }
+
+  bool names_are_keys() const { return format_ == ImportFormat::json_object; }
+
+  /// These three return nothing if they consumed only the structure around records.
   Result<std::optional<InputObject>> at_top() {
     first_element_ = true;
-    if (!options_.records_path.empty()) return enter_records();
+    if (!options_.records_path.empty() || names_are_keys()) return enter_records();
     if (input_.peek() == '[') {
       input_.skip(1);
       place_ = Place::array;
@@ -93,20 +106,37 @@ class JsonRecordReader final : public RecordReader {
     return std::optional<InputObject>();
   }
 
-  /// Reads up to the array that the options name, so that its records are streamed too.
+  Result<std::optional<InputObject>> in_object() {
+    Result<InputObject> object = read_json_field(input_, std::exchange(first_element_, false));
+    if (!object) return object.error();
+    if (object->fields.empty()) {
+      place_ = Place::top;
+      return leave_records();
+    }
+    InputField& value = object->fields.front();
+    if (value.name.empty()) return line_error(object->line, "a name is empty, so it is no key");
+    if (value.kind == InputField::Kind::null)
+      return line_error(object->line, "key " + quoted_excerpt(value.name) +
+                                          " is null; give it a value, or remove it");
+    InputField key{"key", InputField::Kind::string, std::exchange(value.name, "value")};
+    object->fields.push_back(std::move(key));
+    return std::optional(*std::move(object));
+  }
+
+  /// Reads up to the array or object that the options name, so that its records are streamed too.
   Result<std::optional<InputObject>> enter_records() {
     for (const std::string& name : options_.records_path) {
-      const bool is_last = &name == &options_.records_path.back();
-      const std::string_view opener = is_last ? "[" : "{";
+      const bool is_array = !names_are_keys() && &name == &options_.records_path.back();
+      const std::string_view opener = is_array ? "[" : "{";
       const Result<InputObject> object = read_json_object(input_, name, opener.front());
       if (!object) return object.error();
       if (object->fields.empty() || object->fields.back().kind != InputField::Kind::other ||
           object->fields.back().text != opener)
         return line_error(object->line, "field " + quoted_excerpt(name) +
                                             " of --records is missing or is not an " +
-                                            (is_last ? "array" : "object"));
+                                            (is_array ? "array" : "object"));
     }
-    place_ = Place::array;
+    place_ = names_are_keys() ? Place::object : Place::array;
     return std::optional<InputObject>();
   }
 
@@ -119,9 +149,7 @@ class JsonRecordReader final : public RecordReader {
 
   /// Warns if the file is one object around an array of objects, as GeoJSON is.
   void warn_if_wrapper(const InputObject& object) {
-    if (place_ != Place::top || !std::exchange(first_record_, false) ||
-        object.find("key") != nullptr)
-      return;
+    if (place_ != Place::top || !first_record_ || object.find("key") != nullptr) return;
     const auto array = std::ranges::find_if(object.fields, holds_objects);
     if (array != object.fields.end() && !peek_json(input_))
       builder_.warn_once(object.line,

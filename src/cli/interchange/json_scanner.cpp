@@ -49,13 +49,26 @@ class ObjectScanner {
     return std::move(object_);
   }
 
+  Result<InputObject> scan_one_field(bool first) {
+    if (first && !accept('{')) return unexpected("an object");
+    if (accept('}')) return std::move(object_);
+    if (!first && !accept(',')) return unexpected("',' or '}'");
+    peek_token();
+    object_.line = input_.line();
+    if (const Status field = scan_field(); !field) return field.error();
+    return std::move(object_);
+  }
+
  private:
+  Error over_limit(std::string_view message) const {
+    return {ErrorCode::busy, line_error(object_.line, message).message};
+  }
+
   bool too_large() const { return object_.text.size() > import_record_max; }
 
   Error unexpected(std::string_view expected) {
     if (!too_large()) return unexpected_json(input_, object_.line, expected);
-    return line_error(object_.line,
-                      fmt::format("the record is larger than {} MiB", import_record_max >> 20));
+    return over_limit(fmt::format("the record is larger than {} MiB", import_record_max >> 20));
   }
 
   std::string after_field() const {
@@ -137,8 +150,7 @@ class ObjectScanner {
 
   Status scan_field() {
     if (object_.fields.size() == import_fields_max)
-      return line_error(object_.line,
-                        fmt::format("the record has more than {} fields", import_fields_max));
+      return over_limit(fmt::format("the record has more than {} fields", import_fields_max));
     if (peek_token() != '"') return unexpected("a field name in double quotes" + after_field());
     std::size_t begin = object_.text.size();
     if (!take_string()) return unexpected("the closing quote of a field name");
@@ -186,6 +198,10 @@ Result<InputObject> read_json_object(TextInput& input, std::string_view streamed
 
 Result<InputObject> read_json_object_tail(TextInput& input) {
   return ObjectScanner(input, {}, '[').scan_tail();
+}
+
+Result<InputObject> read_json_field(TextInput& input, bool first) {
+  return ObjectScanner(input, {}, '[').scan_one_field(first);
 }
 
 Result<bool> next_json_element(TextInput& input, bool first) {

@@ -34,7 +34,7 @@ struct InputObject {
 /// Skips white space and returns the next byte, or nothing at the end.
 std::optional<char> peek_json(TextInput& input);
 
-/// Reads the object that comes next.
+/// Reads the object that comes next. Error `busy` if it exceeds the limits of a record.
 ///
 /// If `streamed` is not empty and the object has an array of that name, reading stops after the
 /// array's "[". The array is then the last field, and its text is "[". With the `opener` "{",
@@ -44,6 +44,10 @@ Result<InputObject> read_json_object(TextInput& input, std::string_view streamed
 
 /// Reads the fields that follow a streamed array, and the closing brace.
 Result<InputObject> read_json_object_tail(TextInput& input);
+
+/// Reads one field of an object of any size, as an object that has only this field. `first` is true
+/// before the opening brace. The result has no field once the closing brace is consumed.
+Result<InputObject> read_json_field(TextInput& input, bool first);
 
 /// Advances to the next element of an array. Returns false after consuming the closing bracket.
 /// `first` is true directly after the opening bracket.

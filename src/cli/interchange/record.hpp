@@ -41,7 +41,7 @@ struct ImportRecord {
   bool bucket_chosen = false;  ///< The bucket comes from the options, and not from the input.
 };
 
-enum class ImportFormat : std::uint8_t { detect, json, csv, consul, etcd };
+enum class ImportFormat : std::uint8_t { detect, json, json_object, csv, consul, etcd };
 
 struct ImportOptions {
   ImportFormat format = ImportFormat::detect;
@@ -55,18 +55,21 @@ struct ImportOptions {
   /// Returns the type of a target bucket, or "" if it is unknown. May be unset.
   std::function<std::string(const std::string&)> bucket_type{};
   bool generate_keys = false;               ///< In place of `key_field`.
-  std::vector<std::string> records_path{};  ///< The names that lead to the array of records.
+  std::vector<std::string> records_path{};  ///< The names that lead to the records.
   std::vector<TypedColumn> column_types{};
   char decimal_separator = '\0';  ///< Of number columns. NUL: detect it.
   std::uint64_t header_line = 0;  ///< Of CSV, from 1. 0: detect it.
   bool skip_comments = false;     ///< Of CSV.
+  /// Of CSV, in place of a header row. Columns with an empty name are skipped.
+  std::vector<std::string> columns{};
 
   /// Whether records have fields of their own, and not those of an export.
   bool names_fields() const { return generate_keys || !key_field.empty() || !value_field.empty(); }
   bool stores_whole_records() const { return names_fields() && value_field.empty(); }
   /// Whether only the shape of a table tells its header from the lines above it.
   bool guesses_header() const {
-    return generate_keys && value_field.empty() && column_types.empty() && header_line == 0;
+    return generate_keys && value_field.empty() && column_types.empty() && header_line == 0 &&
+           columns.empty();
   }
 };
 

@@ -27,10 +27,10 @@ Result<std::unique_ptr<RecordReader>> open_records(ByteSource raw, const ImportO
   Result<ByteSource> source = decoded_source(std::move(raw), options.encoding);
   if (!source) return source.error();
   TextInput input(*std::move(source));
-  const bool is_table =
-      options.format == ImportFormat::detect
-          ? options.delimiter != '\0' || options.header_line != 0 || !looks_like_json(input)
-          : options.format == ImportFormat::csv;
+  const bool is_table = options.format == ImportFormat::detect
+                            ? options.delimiter != '\0' || options.header_line != 0 ||
+                                  !options.columns.empty() || !looks_like_json(input)
+                            : options.format == ImportFormat::csv;
   if (is_table && !options.records_path.empty())
     return Error{ErrorCode::invalid_argument,
                  "--records applies to JSON, but the file does not begin with { or ["};
@@ -41,6 +41,8 @@ Result<std::unique_ptr<RecordReader>> open_records(ByteSource raw, const ImportO
     return Error{ErrorCode::invalid_argument, "--header-line applies to tables, and not to JSON"};
   if (!is_table && options.skip_comments)
     return Error{ErrorCode::invalid_argument, "--skip-comments applies to tables, and not to JSON"};
+  if (!is_table && !options.columns.empty())
+    return Error{ErrorCode::invalid_argument, "--columns applies to tables, and not to JSON"};
   if (is_table) return csv_records(std::move(input), options);
   return json_records(std::move(input), options);
 }

@@ -109,6 +109,8 @@ class Asyncio(ClientCluster):
     @asynchronous
     async def test_every_operation_works(self):
         bucket = await self.client(token=self.cluster.nodes[0].token).create_bucket("all", conflict="strong")
+        with self.assertRaisesRegex(TypeError, "not dict: use put_json"):
+            await bucket.put("a", {"n": 1})
         await bucket.put("a", "1", WriteOptions(meta={"by": "zoë"}))
 
         async def add_up(entry):

@@ -149,8 +149,13 @@ class PythonClient(ClientCluster):
         self.assertRaises(ValueError, bucket.put, "k", "v", WriteOptions(content_type="a\r\n If-Match: *"))
         self.assertRaises(ValueError, bucket.put, "k", "v", WriteOptions(meta={"a: b": "c"}))
         self.assertRaises(ValueError, bucket.update, "k", increment, WriteOptions(if_absent=True))
-        self.assertRaises(TypeError, bucket.put, "k", 5)
-        self.assertRaises(TypeError, bucket.update, "k", lambda entry: None)
+        for message, call, *arguments in [
+                ("not int: use put_json", bucket.put, "k", 5), ("not dict: use put_json", bucket.put, "k", {}),
+                ("json.dumps", bucket.update, "k", lambda entry: None), ("use Op.put_json", Op.put, "k", {}),
+                ("json.dumps", Op.append, "k", []), ("Compare.number", ouro.Compare.value, "k", "==", 5),
+                ("key, prefix or member must be bytes or str, not int", bucket.get, 5),
+                ("prefix or member must be bytes or str, not dict", lambda: list(bucket.scan({"a": 1})))]:
+            self.assertRaisesRegex(TypeError, message, call, *arguments)
         conditional = Op.put("k", "v", WriteOptions(if_absent=True))
         self.assertIsInstance(strong.batch([conditional])[0], ouro.NotApplied)
         self.assertEqual(verdict(strong.transact, then=[conditional]), "NotApplied: bad_body")

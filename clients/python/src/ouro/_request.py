@@ -1,7 +1,7 @@
 """A request, its encoding, and the response that ends its call."""
 import contextlib
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from urllib.parse import quote, urlencode
 
@@ -71,7 +71,9 @@ class Request:
             raise kind("bad_response", f"cannot decode the response: {error!r}", 0, self.idempotency_key) from error
 
     def encode(self, node: Node, token: str, timeout: float, cluster: str) -> bytes:
-        query = {name: value for name, value in self.query.items() if value or name == "member"}
+        # urlencode() would send the repr() of a mapping, a list or a bytearray.
+        query = {name: to_bytes(value) if isinstance(value, Collection) else value
+                 for name, value in self.query.items() if value or name == "member"}
         if self.sends_timeout:  # the node's deadline passes first, so that its response says what is known
             query["timeout"] = str(max(round(timeout * 800), 1))
         headers = {"Host": node.host_header, **self.headers, "Idempotency-Key": self.idempotency_key or "",

@@ -27,7 +27,7 @@ from .queries import AsyncQuery, QueryRequests, Where, encode_exactly
 from .streams import AsyncScan, AsyncWatch, scan_query
 from .totals import Totals, read_totals
 from .updates import DELETION, Updated, patch_member, send_update, update_body
-from .values import Change, Data, Deleted, Entry, Patch, Value, WriteOptions, Written, to_bytes
+from .values import Change, Data, Deleted, Entry, Patch, Value, WriteOptions, Written, to_bytes, value_bytes
 
 
 def _etag_of(response: Response) -> str:
@@ -81,7 +81,7 @@ class AsyncBucket:
     async def put(self, key: Data, value: Data, options: WriteOptions = WriteOptions(), *,
                   timeout: float | None = None) -> Written:
         request = self._write_request("PUT", key, options, timeout)
-        request.body = to_bytes(value)
+        request.body = value_bytes(value, "use put_json() to store it as JSON")
         response = await self._send(request)
         return Written(_etag_of(response), response.headers.get("ouro-context", ""))
 
@@ -324,5 +324,6 @@ class AsyncBucket:
             return Entry()
         options = dataclasses.replace(options, content_type=options.content_type or newest.content_type,
                                       meta=options.meta or newest.meta)
-        written = await self.put(key, change, options, timeout=timeout)
-        return Entry((Value(to_bytes(change), options.content_type, written.etag, options.meta),), written.context)
+        data = value_bytes(change, "return json.dumps(value), or a Change")
+        written = await self.put(key, data, options, timeout=timeout)
+        return Entry((Value(data, options.content_type, written.etag, options.meta),), written.context)

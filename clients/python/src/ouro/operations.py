@@ -7,7 +7,7 @@ from ._types import as_json, decimal_text, encode_json, field_path, patch_body
 from ._wire import Json, encode, ttl_of, value_of
 from .queries import Where, copy_conditions
 from .streams import Item
-from .values import Data, Entry, Patch, WriteOptions, to_bytes
+from .values import Data, Entry, Patch, WriteOptions, to_bytes, value_bytes
 
 Equality = Literal["==", "!="]
 Ordering = Literal["==", "!=", "<", "<=", ">", ">="]
@@ -44,7 +44,8 @@ class Op:
 
     @staticmethod
     def put(key: Data, value: Data, options: WriteOptions = WriteOptions()) -> "Op":
-        return Op("put", to_bytes(key), {"value_base64": encode(value), **_fields_of(options)})
+        data = value_bytes(value, "use Op.put_json() to store it as JSON")
+        return Op("put", to_bytes(key), {"value_base64": encode(data), **_fields_of(options)})
 
     @staticmethod
     def put_json(key: Data, value: object, options: WriteOptions = WriteOptions()) -> "Op":
@@ -75,7 +76,8 @@ class Op:
     @staticmethod
     def append(key: Data, value: Data, options: WriteOptions = WriteOptions()) -> "Op":
         """Transactions only. A TTL applies to a new key."""
-        return Op("append", to_bytes(key), {"value_base64": encode(value), **_fields_of(options)})
+        data = value_bytes(value, "pass json.dumps(value) to append JSON text")
+        return Op("append", to_bytes(key), {"value_base64": encode(data), **_fields_of(options)})
 
     @staticmethod
     def get_range(keys: KeyRange, *, keys_only: bool = False) -> "Op":
@@ -136,7 +138,8 @@ class Compare:
 
     @staticmethod
     def value(key: Data, op: Equality, value: Data) -> "Compare":
-        return Compare(key, op, {"value_base64": encode(value)})
+        data = value_bytes(value, "use Compare.number(), Compare.field_value() or Compare.where()")
+        return Compare(key, op, {"value_base64": encode(data)})
 
     @staticmethod
     def number(key: Data, op: Ordering, number: int) -> "Compare":

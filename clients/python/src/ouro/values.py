@@ -10,10 +10,18 @@ Data = bytes | str
 Patch = Mapping[str, Any] | Data  # a JSON object, or its text
 
 
-def to_bytes(data: Data) -> bytes:
+def to_bytes(data: Data, what: str = "a key, prefix or member", advice: str = "") -> bytes:
+    """`what` names the argument in the TypeError for any other type, and `advice` ends that message."""
     if isinstance(data, str):
         return data.encode()
-    return bytes(memoryview(data))  # bytes(5) would be five zeros
+    try:
+        return bytes(memoryview(data))  # bytes(5) would be five zeros
+    except TypeError:
+        raise TypeError(f"{what} must be bytes or str, not {type(data).__name__}{advice}") from None
+
+
+def value_bytes(value: Data, remedy: str) -> bytes:
+    return to_bytes(value, "a value", f": {remedy}")
 
 
 @dataclass(frozen=True)

@@ -170,6 +170,7 @@ kv_hot = {
     'model/types/replaced_fields.cpp',
     'model/types/share.cpp',
     'model/types/typed_write.cpp',
+    'model/text_record.cpp',
   ),
 }
 

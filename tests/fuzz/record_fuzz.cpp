@@ -7,10 +7,13 @@
 #include "kv/model/partial_record.hpp"
 #include "kv/model/retries.hpp"
 #include "kv/model/sessions.hpp"
+#include "kv/model/text_record.hpp"
+#include "kv/model/types/rendered.hpp"
 #include "kv/model/types/share.hpp"
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,14 +24,17 @@ using namespace ouro::kv;
 namespace {
 
 /// The first byte of `input` is the version and the rest is the head. A record with a wrong
-/// checksum would never reach the decoder of heads.
+/// checksum would never reach the decoder of heads. A text record's head is sized, and its root and
+/// text follow.
 std::string record_of(std::string_view input) {
   constexpr std::uint64_t head_seed = 0x6f626a656374;
-  const std::string_view head = input.substr(1);
+  Reader parts(input.substr(1));
+  const std::string_view head =
+      is_text_record(input) ? parts.sized() : parts.bytes(input.size() - 1);
   std::string record(1, input.front());
   put_fixed(record, static_cast<std::uint32_t>(hash64(head, head_seed)));
   put_sized(record, head);
-  return record;
+  return record.append(parts.rest());
 }
 
 std::string bytes_of_record(const Object& object) {
@@ -40,8 +46,19 @@ std::string bytes_of_record(const Object& object) {
 void check_record(const std::string& record) {
   static_cast<void>(last_expiry(record));
   const Result<Object> object = decode_record(SharedBytes(std::string(record)));
+  const Result<Object> folded = decode_whole_record(SharedBytes(std::string(record)), Folding::on);
+  check(object.has_value() == (folded && validate_folded(folded->live)));
   if (!object) return;
+  if (is_folded(folded->live)) {
+    const std::optional<FoundValue> quick = rendered(folded->live, 0),
+                                    general = rendered(object->live, 0);
+    check(quick && general && quick->value.view() == general->value.view() &&
+          quick->etag == general->etag && quick->modified == general->modified);
+  }
   const std::string bytes = bytes_of_record(*object);
+  std::string stored;
+  for (const SharedBytes& piece : stored_record(*object, {}, true)) stored += piece.view();
+  check(bytes_of_record(*decode_record(SharedBytes(std::move(stored)))) == bytes);
   check(outline_record(record)->digest == digest(*object));
   const Result<Object> again = decode_record(SharedBytes(std::string(bytes)));
   check(again && bytes_of_record(*again) == bytes);

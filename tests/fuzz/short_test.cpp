@@ -9,6 +9,8 @@
 #include "cluster/state/command_codec.hpp"
 #include "cluster/swim/coding.hpp"
 #include "kv/model/object.hpp"
+#include "kv/model/text_record.hpp"
+#include "kv/model/types/document.hpp"
 #include "kv/model/types/share.hpp"
 #include "net/tls/certificate_authority.hpp"
 #include "strong/model/encoding.hpp"
@@ -195,6 +197,20 @@ TEST_CASE("damaged records of objects and keys of sessions are rejected or read"
        {record.front() + std::string(reader.sized()), kv::encode_counter_entry(counter),
         entry.idempotency_key},
        6'000);
+}
+
+TEST_CASE("damaged text records of documents are rejected or read") {
+  const auto patch = kv::parse_document_patch(
+      R"({"a":{"b\n":[1,"}"],"c":{},"d":{"":null}},"e\u0000":"x","f":1})", true, {});
+  std::vector<kv::Sibling> live = kv::apply_patch({}, *patch, {}, 0, 0)->entries;
+  for (std::uint32_t i = 0; i < live.size(); ++i) {
+    live[i].dot = {{NodeId{1 + i / 5}, 1}, 1 + 3 * i / 2};
+    live[i].stamp.packed = std::uint64_t{i / 3} << 12;
+    if (i > 5) live[i].source = {live[6].dot, {8, 9}};
+  }
+  std::string record(kv::encode_frame_head(live, true).view());
+  REQUIRE(kv::is_text_record(record));
+  play(fuzz_record, {record.erase(1, 4)}, 20'000);  // the target adds the checksum
 }
 
 TEST_CASE("damaged JSON has consistent terms, rows and matches") {

@@ -7,7 +7,8 @@ suites += {'wire_schema': [
 
 suites += {'types': [files('types/archived_adds_test.cpp',
   'types/counter_test.cpp', 'types/document_expiry_test.cpp',
-  'types/document_history_test.cpp', 'types/document_retries_test.cpp', 'types/document_test.cpp'), [kv, json]]}
+  'types/document_history_test.cpp', 'types/document_retries_test.cpp', 'types/document_test.cpp',
+  'types/text_record_test.cpp'), [kv, json]]}
 
 suites += {'kv': [
   files(

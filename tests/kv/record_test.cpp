@@ -189,7 +189,7 @@ TEST_CASE("every truncation and every addition is noticed") {
 
 TEST_CASE("a record of another version is refused by name") {
   std::string bytes(joined(encode_record(sample())).view());
-  bytes[0] = GENERATE('\x01', '\x07');
+  bytes[0] = GENERATE('\x01', '\x08');
   const Result<Object> read = decode_record(SharedBytes(std::move(bytes)));
   REQUIRE_FALSE(read);
   CHECK(read.error().code == ErrorCode::unsupported);

@@ -14,6 +14,7 @@
 #include "kv/model/read_scope.hpp"
 #include "kv/model/replica_selector.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/model/text_record.hpp"
 #include "kv/model/types/rendered.hpp"
 #include "kv/replica/replica_read.hpp"
 #include "kv/wire/wire.hpp"
@@ -249,7 +250,9 @@ class Reading {
   void ask_next(bool digest_only) {
     check(next_ < order_.size());
     const ReadReplica replica = order_[next_++];
-    if (!replica.primary || !replica.local || !question_.at_hand) {
+    // A copy that does not unfold is read again, and then fails like any other corrupt one.
+    if (!replica.primary || !replica.local || !question_.at_hand ||
+        !unfold(question_.at_hand->object.live)) {
       request(replica, digest_only && !replica.local);
       return;
     }

@@ -161,7 +161,7 @@ void ReplicaService::start_frames(std::span<const MessageView> parts, PeerReques
   std::vector<ApplyOrder> orders;
   orders.reserve(parts.size());
   for (const MessageView& part : parts) {
-    Result<ApplyOrder> order = decode_apply(part);
+    Result<ApplyOrder> order = decode_apply(part, Folding::on);
     if (!order) return finish(request, refusal());
     orders.push_back(std::move(*order));
     with_.governor.replicated(part.meta.size() + part.attachment_size);

@@ -77,9 +77,10 @@ struct WriteId {
 
 /// What the bytes of a Sibling are.
 enum class EntryKind : std::uint8_t {
-  value,  ///< A client's value.
-  field,  ///< A part of a document (kv/model/types/document.hpp).
-  share,  ///< A part of a counter (kv/model/types/counter.hpp).
+  value,     ///< A client's value.
+  field,     ///< A part of a document (kv/model/types/document.hpp).
+  share,     ///< A part of a counter (kv/model/types/counter.hpp).
+  document,  ///< Only in memory: a whole folded document (kv/model/text_record.hpp).
 };
 
 /// One live value and the write that made it.
@@ -153,7 +154,8 @@ DotSet live_dots(const Object& object);
 
 /// Names the live set: two objects have the same digest if (and, but for a collision of 64 bits,
 /// only if) they have the same live dots, and the same of them are remains.
-std::uint64_t digest(const Object& object);
+std::uint64_t digest(const std::vector<Sibling>& live);
+inline std::uint64_t digest(const Object& object) { return digest(object.live); }
 
 /// Is the value's time over at `now` (microseconds since 1970)?
 inline bool expired(const Sibling& sibling, std::uint64_t now) {

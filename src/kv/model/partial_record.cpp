@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "base/coding.hpp"
 #include "kv/model/retries.hpp"
+#include "kv/model/text_record.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -33,6 +34,7 @@ std::optional<std::string> record_summary(const std::vector<Sibling>& live) {
 }
 
 std::vector<SharedBytes> encode_any_record(const std::vector<Sibling>& live) {
+  if (is_folded(live)) return {live.front().value};
   SharedBytes head = encode_record_head(live, {});
   if (!has_partial(live)) return record_pieces(std::move(head), live);
   std::optional<std::string> summary = record_summary(live);

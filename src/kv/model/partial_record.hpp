@@ -21,7 +21,8 @@ namespace ouro::kv {
 /// merge them.
 std::optional<std::string> record_summary(const std::vector<Sibling>& live);
 
-/// The pieces of a record without a residual context. It is partial if any of `live` is.
+/// The pieces of a record without a residual context, except that a folded document keeps that of
+/// its record. It is partial if any of `live` is.
 std::vector<SharedBytes> encode_any_record(const std::vector<Sibling>& live);
 
 /// As decode_record(), but also accepts a partial record, and then sets Sibling::partial_size. Its
@@ -31,7 +32,7 @@ Result<Object> decode_any_record(const SharedBytes& record);
 /// What a scan needs of a record whose values it does not interpret.
 struct RecordOutline {
   std::uint64_t digest = 0;  ///< digest() of the object.
-  Dot first{};               ///< Of its entries, if it has any.
+  Dot first{};               ///< Of its entries, if it has any. Of a text record, the root.
   bool has_value = false;    ///< Some entry is not `removed`.
 };
 /// Of a whole or partial record. Much cheaper than decoding, and checks only the head.

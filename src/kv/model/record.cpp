@@ -1,9 +1,11 @@
 // The record of an object: a head, then the values.
 #include "base/check.hpp"
 #include "base/hash.hpp"
+#include "kv/model/dot_coding.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/partial_record.hpp"
 #include "kv/model/strict_reader.hpp"
+#include "kv/model/text_record.hpp"
 #include "kv/model/types/document.hpp"
 #include "kv/model/types/document_history.hpp"
 #include "kv/model/types/share.hpp"
@@ -11,6 +13,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <optional>
 #include <utility>
 
 namespace ouro::kv {
@@ -30,28 +33,8 @@ constexpr char history_record_version = 6;
 constexpr std::uint64_t removed_flag = std::uint64_t{1} << 63;
 constexpr std::uint64_t head_seed = 0x6f626a656374;  // sets heads apart from other hashed bytes
 
-std::uint32_t checksum_of(std::string_view head) {
-  return static_cast<std::uint32_t>(hash64(head, head_seed));
-}
-
 Error damaged(std::string_view what) {
   return {ErrorCode::corruption, "object record: " + std::string(what)};
-}
-
-void put_dot(Writer& out, const Dot& dot) {
-  out.varint(to_integer(dot.actor.node));
-  out.varint(dot.actor.boot);
-  out.varint(dot.counter);
-}
-
-Dot read_dot(StrictReader& strict) {
-  constexpr std::uint64_t max32 = std::numeric_limits<std::uint32_t>::max();
-  Dot dot;
-  dot.actor.node = NodeId(static_cast<std::uint32_t>(strict.number(max32)));
-  dot.actor.boot = static_cast<Boot>(strict.number(max32));
-  dot.counter = strict.number(counter_max);
-  if (!well_formed(dot)) strict.refuse();
-  return dot;
 }
 
 void put_tag(Writer& out, const SessionTag& tag) {
@@ -98,7 +81,7 @@ bool has_valid_bytes(const Sibling& entry) {
 }
 
 void put_sibling(std::string& out, const Sibling& sibling, char version) {
-  check(well_formed(sibling.dot));
+  check(well_formed(sibling.dot) && sibling.kind != EntryKind::document);
   check(sibling.content_type.size() <= content_type_size_max);
   check(sibling.meta.size() <= meta_size_max);
   check(sibling.idempotency_key.size() <= idempotency_key_size_max);
@@ -136,14 +119,14 @@ void put_histories(std::string& out, const std::vector<Sibling>& live) {
 }
 
 /// False for what put_histories() does not write.
-bool read_histories(Reader& reader, Object& object) {
+bool read_histories(Reader& reader, Histories histories, Object& object) {
   StrictReader strict(reader);
   WriteId last;
   for (Sibling& entry : object.live) {
     const std::uint64_t form = strict.number(2 * history_size_max + 1);
     if (form > 1) {
       entry.history = SharedBytes(std::string(reader.bytes(form / 2)));
-      if (!decode_history(entry.history)) return false;
+      if (histories == Histories::checked && !decode_history(entry.history)) return false;
     }
     entry.source = form % 2 == 1 ? read_write_id(reader) : last;
     if (form % 2 == 1 && std::exchange(last, entry.source) == entry.source) return false;
@@ -229,7 +212,7 @@ void read_up_to_expiry(Reader& reader, StrictReader& strict, char version, Sibli
 }
 
 /// Fills `object` from a head whose checksum was right. All its values are left partial.
-Status read_head(std::string_view head, char version, Object& object) {
+Status read_head(std::string_view head, char version, Histories histories, Object& object) {
   Reader reader(head);
   StrictReader strict(reader);
   const std::uint64_t count = strict.number(sibling_count_max);
@@ -243,7 +226,7 @@ Status read_head(std::string_view head, char version, Object& object) {
   if (!strict.ok()) return damaged("the number of values is malformed");
   Result<DotSet> rest = DotSet::decode(reader);
   if (!rest) return damaged(rest.error().message);
-  if (version >= history_record_version && !read_histories(reader, object))
+  if (version >= history_record_version && !read_histories(reader, histories, object))
     return damaged("the history of a document is malformed");
   if (!read_receipts(reader, version, object))
     return damaged("the data after the dead dots is malformed");
@@ -260,18 +243,18 @@ Result<std::string_view> checked_head(Reader& reader, char& version) {
   if (!reader.ok()) return damaged("shorter than its fixed part");
   if (!is_supported(version))
     return Error{ErrorCode::unsupported, "object record: version " + std::to_string(int{version}) +
-                                             ", but this build supports only versions 2 to 6"};
+                                             ", but this build supports only versions 2 to 7"};
   const std::string_view head = strict.text(reader.rest().size());
   if (!strict.ok()) return damaged("the head is truncated");
-  if (checksum_of(head) != checksum) return damaged("the head does not match its checksum");
+  if (head_checksum(head) != checksum) return damaged("the head does not match its checksum");
   return head;
 }
 
-Status read_checked_head(Reader& reader, Object& object) {
+Status read_checked_head(Reader& reader, Histories histories, Object& object) {
   char version = 0;
   const Result<std::string_view> head = checked_head(reader, version);
   if (!head) return head.error();
-  return read_head(*head, version, object);
+  return read_head(*head, version, histories, object);
 }
 
 /// The digest of `count` entries, which `next()` returns in order.
@@ -282,9 +265,7 @@ std::uint64_t digest_of_entries(std::size_t count, Next next) {
     Writer writer(names, count * (sizeof(Dot) + 1));
     for (std::size_t i = 0; i < count; ++i) {
       const Sibling& entry = next();
-      writer.fixed(to_integer(entry.dot.actor.node));
-      writer.fixed(entry.dot.actor.boot);
-      writer.fixed(entry.dot.counter);
+      put_digested_dot(writer, entry.dot);
       if (entry.removed) writer.fixed('\0');
     }
   }
@@ -297,6 +278,11 @@ struct Expiries {
 };
 
 Expiries expiries_of(std::string_view record) {
+  if (is_text_record(record)) {  // all its entries expire with the root
+    const Result<TextRecordParts> parts = split_text_record(record);
+    if (!parts) return {};
+    record = parts->root;
+  }
   Reader reader(without_summary(record));
   StrictReader strict(reader);
   const auto version = reader.fixed<char>();
@@ -320,19 +306,31 @@ Expiries expiries_of(std::string_view record) {
     if (!sibling.removed) last.of_values = std::max(last.of_values, sibling.expires);
   }
   const Result<DotSet> rest = DotSet::decode(parts);
-  if (!rest || checksum_of(head) != checksum) return {};
+  if (!rest || head_checksum(head) != checksum) return {};
   if (!rest->empty()) last.of_record = 0;
   return last;
 }
 
 }  // namespace
 
-std::uint64_t digest(const Object& object) {
-  auto entry = object.live.begin();
-  return digest_of_entries(object.live.size(), [&entry]() -> const Sibling& { return *entry++; });
+std::uint32_t head_checksum(std::string_view head) {
+  return static_cast<std::uint32_t>(hash64(head, head_seed));
+}
+
+std::uint64_t digest(const std::vector<Sibling>& live) {
+  if (is_folded(live)) return folded_document(live.front()).digest;
+  auto entry = live.begin();
+  return digest_of_entries(live.size(), [&entry]() -> const Sibling& { return *entry++; });
 }
 
 Result<RecordOutline> outline_record(std::string_view record) {
+  std::optional<std::uint64_t> stored_digest;
+  if (is_text_record(record)) {
+    const Result<TextRecordParts> parts = split_text_record(record);
+    if (!parts) return parts.error();
+    stored_digest = parts->digest;
+    record = parts->root;
+  }
   Reader whole(without_summary(record));
   char version = 0;
   const Result<std::string_view> head = checked_head(whole, version);
@@ -348,6 +346,7 @@ Result<RecordOutline> outline_record(std::string_view record) {
     return entry;
   });
   if (!strict.ok()) return damaged("a value's description is malformed");
+  outline.digest = stored_digest.value_or(outline.digest);
   return outline;
 }
 
@@ -370,7 +369,7 @@ SharedBytes encode_record_head(const std::vector<Sibling>& live, const DotSet& r
 
   const std::string_view head = std::string_view(bytes).substr(front_size);
   bytes.front() = version;
-  store_fixed(bytes.data() + checksum_at, checksum_of(head));
+  store_fixed(bytes.data() + checksum_at, head_checksum(head));
   std::string size;
   put_varint(size, head.size());
   bytes[size_at] = size.front();
@@ -380,6 +379,7 @@ SharedBytes encode_record_head(const std::vector<Sibling>& live, const DotSet& r
 
 std::vector<SharedBytes> record_pieces(SharedBytes head, const std::vector<Sibling>& live) {
   check(!has_partial(live));
+  if (is_text_record(head)) return {std::move(head)};
   std::vector<SharedBytes> pieces;
   pieces.reserve(1 + live.size());
   pieces.push_back(std::move(head));
@@ -392,6 +392,7 @@ std::vector<SharedBytes> encode_record(const Object& object) {
 }
 
 SharedBytes head_of_record(const SharedBytes& record, const Object& object) {
+  if (is_text_record(record)) return record;
   std::size_t values = 0;
   for (const Sibling& sibling : object.live) values += sibling.value.size();
   check(values < record.size());
@@ -405,15 +406,22 @@ std::uint64_t last_value_expiry(std::string_view record) { return expiries_of(re
 Result<Object> decode_record_head(const SharedBytes& bytes, SharedBytes& trailing) {
   Reader reader(bytes.view());
   Object object;
-  if (const Status status = read_checked_head(reader, object); !status) return status.error();
+  if (const Status status = read_checked_head(reader, Histories::checked, object); !status)
+    return status.error();
   trailing = bytes.part(bytes.size() - reader.rest().size());
   return object;
 }
 
 Result<Object> decode_record(const SharedBytes& record) {
+  if (is_text_record(record)) return decode_text_record(record);
+  return decode_entries(record, Histories::checked);
+}
+
+Result<Object> decode_entries(const SharedBytes& record, Histories histories) {
   Reader reader(record.view());
   Object object;
-  if (const Status status = read_checked_head(reader, object); !status) return status.error();
+  if (const Status status = read_checked_head(reader, histories, object); !status)
+    return status.error();
   std::size_t at = record.size() - reader.rest().size();
   for (Sibling& sibling : object.live) {
     const std::size_t size = std::exchange(sibling.partial_size, 0);

@@ -53,15 +53,16 @@ void take_loaded(HomeState::KeyState& state, LocalObject local) {
 /// The clock is in memory already, so most keys need one lookup. Only a stored rest is affected by
 /// the arc's other rows.
 Result<LocalObject> read_for_update(const HomeParts& parts, ArcId arc, const std::string& key,
-                                    ByteSlice slice) {
+                                    ByteSlice slice, Folding folding) {
   engine::ReadOptions options;
   options.mode = ReadMode::cached;
   options.body = slice;
   const Result<std::optional<SharedBytes>> row = parts.db.get(data_table, key, options);
   if (!row) return row.error();
   if (!*row) return LocalObject();
-  Result<Object> object = decode_any_record(**row);
+  Result<Object> object = decode_any_record(**row, folding);
   if (!object) return object.error();
+  if (const Status valid = validate_folded(object->live); !valid) return valid.error();
   if (!object->rest.empty()) return parts.reader.read_cached(arc, key, slice);
   return LocalObject{std::move(*object), {}, {}};
 }
@@ -97,14 +98,15 @@ Status ArcGate::admit_stream(ArcId arc, Epoch epoch) {
   return {};
 }
 
-Status ArcGate::load_now(ArcId arc, HeldKey key, ByteSlice slice) {
+Status ArcGate::load_now(ArcId arc, HeldKey key, ByteSlice slice, Folding folding) {
   if (Status in = enter(arc); !in) return in;
   // A request of before that comes late must not say where the key's changes are counted.
   if (state_.parted_from(arc, key->first)) return counted_elsewhere();
   key->second.arc = arc;
   if (is_loaded(key->second, slice)) return {};
   if (key->first.empty()) return {};  // no key: dots of the other half of a cut arc
-  Result<LocalObject> local = read_for_update(parts_, arc, key->first, slice);
+  if (key->second.users > 1) folding = Folding::off;
+  Result<LocalObject> local = read_for_update(parts_, arc, key->first, slice, folding);
   if (!local) return local.error();
   take_loaded(key->second, std::move(*local));
   return {};

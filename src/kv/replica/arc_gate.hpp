@@ -48,7 +48,7 @@ class ArcGate {
   /// Loads a held key, unless it is loaded, and assigns it to `arc`. Error would_block if that
   /// needs the disk. With no_bytes as `slice`, large values may be left partial; a later call
   /// without it loads them.
-  Status load_now(ArcId arc, HeldKey key, ByteSlice slice = {});
+  Status load_now(ArcId arc, HeldKey key, ByteSlice slice = {}, Folding folding = Folding::off);
   /// The same, waiting for the disk until `deadline`.
   Task<Status> load_key(ArcId arc, HeldKey key, Instant deadline = Instant::max(),
                         ByteSlice slice = {});

@@ -1,4 +1,6 @@
 #include "kv/replica/build_watch.hpp"
+#include "base/check.hpp"
+#include "kv/model/text_record.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -14,7 +16,9 @@ void BuildWatch::note(const std::string& data_key, const Object& object) {
   if (!in_range || !target_.covers(data_key)) return;
   KeyRows& rows = changed_[data_key];
   bytes_ -= rows.bytes();
-  rows = target_.rows_of(data_key, object);
+  Object whole = object;
+  check(unfold(whole.live).has_value());  // a key's state has been validated
+  rows = target_.rows_of(data_key, whole);
   bytes_ += rows.bytes();
   while (bytes_ > bytes_max_ && changed_.size() > 1) {
     const auto last = std::prev(changed_.end());

@@ -1,9 +1,11 @@
 #include "kv/replica/home_committer.hpp"
 
+#include "base/check.hpp"
 #include "base/coding.hpp"
 #include "engine/reserve.hpp"
 #include "kv/flow/committed.hpp"
 #include "kv/model/shrinking.hpp"
+#include "kv/model/text_record.hpp"
 #include "kv/replica/build_watch.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/names.hpp"
@@ -49,8 +51,9 @@ void fall_back(HomeState::ArcState& arc) {
 
 bool all_may_use_reserve(const HomeState::Changes& changes) {
   return std::ranges::all_of(changes.all(), [](const HomeState::Changed& change) {
-    return may_use_disk_reserve(change.key->second.object, change.draft.object,
-                                change.draft.learned);
+    Object before = change.key->second.object, after = change.draft.object;
+    check(unfold(before.live) && unfold(after.live));  // both were validated
+    return may_use_disk_reserve(before, after, change.draft.learned);
   });
 }
 
@@ -239,14 +242,13 @@ void HomeCommitter::put_key(engine::Batch& batch, const Changed& change) const {
 }
 
 void HomeCommitter::put_object(engine::Batch& batch, ArcId arc, HeldKey key, const Object& object,
-                               const SharedBytes& record_head) {
+                               const SharedBytes& record_head) const {
   put_name(batch, key->first, key->second.object, object);
   if (object.empty()) {
     batch.remove(data_table, key->first);
   } else {
-    batch.put(
-        data_table, key->first,
-        record_head.empty() ? encode_record(object) : record_pieces(record_head, object.live));
+    batch.put(data_table, key->first,
+              stored_record(object, record_head, state_.supports(Feature::document_text)));
   }
   const bool unsettled = !object.rest.empty();
   if (unsettled && !key->second.unsettled)

@@ -49,8 +49,8 @@ class HomeCommitter {
 
   /// Adds the rows that change a held key to `object`, but not those of secondary indexes, nor the
   /// one that notes its place.
-  static void put_object(engine::Batch& batch, ArcId arc, HomeState::HeldKey key,
-                         const Object& object, const SharedBytes& record_head);
+  void put_object(engine::Batch& batch, ArcId arc, HomeState::HeldKey key, const Object& object,
+                  const SharedBytes& record_head) const;
   /// Every stretch in which a bucket gets a key is noted again (kv/storage/bucket_places.hpp): rows
   /// may have gone since.
   void forget_places() { places_ = KnownPlaces(); }

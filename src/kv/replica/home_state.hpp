@@ -1,6 +1,7 @@
 // The in-memory state of the arcs that are at home on one event loop.
 #pragma once
 
+#include "base/check.hpp"
 #include "base/feature.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
@@ -13,6 +14,7 @@
 #include "kv/model/sessions.hpp"
 #include "kv/model/stamp.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/model/text_record.hpp"
 #include "kv/model/types/stable_writes.hpp"
 #include "kv/replica/arc_table.hpp"
 #include "kv/replica/fence.hpp"
@@ -109,7 +111,9 @@ struct HomeState {
   };
   struct KeyState {
     ArcId arc;
-    Object object;  ///< Its rest is without what `passed` says.
+    /// Its rest is without what `passed` says. It is folded only while a frame has the only Hold of
+    /// the key, and then it has been validated.
+    Object object;
     bool loaded = false;
     bool unsettled = false;  ///< The index names it.
     std::size_t users = 0;
@@ -312,7 +316,7 @@ class HomeState::Hold {
  public:
   Hold(HomeState& home, std::string key)
       : home_(home), key_(&*home.keys.try_emplace(std::move(key)).first) {
-    ++key_->second.users;
+    if (++key_->second.users > 1) check(unfold(key_->second.object.live).has_value());
   }
   Hold(const Hold&) = delete;
   Hold& operator=(const Hold&) = delete;

@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "engine/reserve.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/model/text_record.hpp"
 #include "kv/replica/row_search.hpp"
 #include "runtime/reply.hpp"
 
@@ -55,10 +56,11 @@ struct KeyWriter::Member {
   std::size_t bytes = 0;     ///< Of the values that it brings.
   std::optional<Hold> hold;  ///< Empty if nothing is stored here, and once the member has ended.
   Status status;
-  ByteSlice slice = no_bytes;  ///< Whole once the change is known to need the old values.
-  bool only_rows = false;      ///< It needs them only to compute their index rows.
-  bool announced = false;      ///< A write: reported when it was queued.
-  bool repairs = false;        ///< A frame: it brings what this replica had missed.
+  ByteSlice slice = no_bytes;      ///< Whole once the change is known to need the old values.
+  Folding folding = Folding::off;  ///< A frame: whether its document is folded.
+  bool only_rows = false;          ///< It needs them only to compute their index rows.
+  bool announced = false;          ///< A write: reported when it was queued.
+  bool repairs = false;            ///< A frame: it brings what this replica had missed.
 
   /// Whether a search for the index rows can take the place of values that failed to load.
   bool can_search_after(const Error& error) const {
@@ -189,14 +191,17 @@ class KeyWriter::FrameGroup final : public Group {
       member.deadline = frames_[i].deadline;
       member.durability = durability;
       member.bytes = bytes_of(frames_[i].frame);
+      if (is_folded(frames_[i].frame.live)) member.folding = Folding::on;
       member.hold.emplace(writer.state_, std::move(frames_[i].data_key));
     }
   }
 
   Result<bool> decide(std::size_t index, Changes& changes) override {
     Member& member = members[index];
-    const AddressedFrame& told = frames_[index];
+    AddressedFrame& told = frames_[index];
     const auto key = member.hold->key();
+    if (writer_.rules_.merge_folded_frame(told, key, changes)) return true;
+    check(unfold(told.frame.live) && unfold(key->second.object.live));  // both were validated
     results_[index].context = writer_.rules_.check_frame(told, key);
     Result<bool> changed = writer_.rules_.merge_frame(told, key, member.durability, changes);
     if (!changed || !*changed) return changed;
@@ -332,7 +337,9 @@ KeyWriter::Cut KeyWriter::admit(Group& group, std::size_t begin, std::size_t end
 Status KeyWriter::admit(Group& group, Member& member, Instant now) {
   if (now >= member.deadline) return begun_too_late();
   if (member.hold)
-    if (const Status loaded = gate_.load_now(member.arc, member.hold->key(), member.slice); !loaded)
+    if (const Status loaded =
+            gate_.load_now(member.arc, member.hold->key(), member.slice, member.folding);
+        !loaded)
       return not_begun(loaded.error());
   if (Status fit = group.precheck(member, now); !fit) return fit;
   // After loading, not before: a change that a clock read on this loop does not show is not let in.

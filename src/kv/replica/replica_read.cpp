@@ -36,7 +36,7 @@ Result<std::size_t> leave_out_expired(const Collaborators& with, ArcId arc,
 std::optional<LocalObject> replica_at_hand(const Collaborators& with, ArcId arc,
                                            const std::string& data_key, WallTime as_of,
                                            ByteSlice slice) {
-  Result<LocalObject> local = with.reader.read_cached(arc, data_key, slice);
+  Result<LocalObject> local = with.reader.read_cached(arc, data_key, slice, Folding::on);
   if (!local || with.reader.rebuilding().covers(arc)) return std::nullopt;
   const Result<std::size_t> expired = leave_out_expired(with, arc, data_key, as_of, local->object);
   if (!expired || *expired > 0) return std::nullopt;

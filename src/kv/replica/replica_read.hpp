@@ -13,6 +13,7 @@ namespace ouro::kv {
 
 /// The same as read_replica() tells, if memory and page cache can tell it now. Most reads end here:
 /// it costs no coroutine.
+/// A document may be folded (kv/model/text_record.hpp).
 std::optional<LocalObject> replica_at_hand(const Collaborators& with, ArcId arc,
                                            const std::string& data_key, WallTime as_of,
                                            ByteSlice slice = {});

@@ -337,7 +337,7 @@ engine::Batch StreamMerger::batch_of(const StreamPart& part, const PartDraft& dr
     // R2: a live dot that neither knows would not be remembered once it is replaced.
     for (const Sibling& value : object.live)
       check(draft.passed.knows(key->first, value.dot) || draft.seen.contains(value.dot));
-    HomeCommitter::put_object(batch, part.arc, key, object, record_head);
+    committer_.put_object(batch, part.arc, key, object, record_head);
     state_.archive_evicted(key, object, batch);
     if (state_.indexes) {
       RowChanges rows = state_.indexes->changes(key->first, key->second.object.live, object.live);

@@ -5,6 +5,7 @@
 #include "cluster/state/quotas.hpp"
 #include "kv/model/retries.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/model/text_record.hpp"
 #include "kv/model/types/document.hpp"
 #include "kv/model/types/document_history.hpp"
 #include "kv/model/types/typed_write.hpp"
@@ -154,13 +155,15 @@ std::optional<WallTime> kept_expiry(const Object& object, const LocalWrite& writ
   return latest;
 }
 
-/// Whether a merge has left the frame's own copies of all its values, and nothing else.
+/// Whether a merge has left the frame's own copies of all its values, and nothing else. All
+/// copies of a document's field are equal.
 bool is_taken_over(const Object& before, const Object& after, const Frame& frame) {
   const auto was_here = [&before](const Sibling& value) {
-    return std::ranges::binary_search(before.live, value.dot, {}, &Sibling::dot);
+    return (value.kind != EntryKind::field || value.removed) &&
+           std::ranges::binary_search(before.live, value.dot, {}, &Sibling::dot);
   };
-  return after.rest.empty() &&
-         std::ranges::equal(after.live, frame.live, {}, &Sibling::dot, &Sibling::dot) &&
+  const auto shape = [](const Sibling& value) { return std::pair(value.dot, value.value.size()); };
+  return after.rest.empty() && std::ranges::equal(after.live, frame.live, {}, shape, shape) &&
          std::ranges::none_of(after.live, was_here);
 }
 
@@ -287,7 +290,8 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
   if (!write.typed) result.context = context_after(draft.object, std::move(context), result.dot);
   draft.object.rest.subtract(passed);
   if (!result.frame.live.empty()) {
-    result.record_head = encode_record_head(result.frame.live, {});
+    result.record_head =
+        encode_frame_head(result.frame.live, state_.supports(Feature::document_text));
     if (draft.object.rest.empty()) draft.record_head = result.record_head;
   }
   return result;
@@ -549,14 +553,37 @@ DotSet WriteRules::check_frame(const AddressedFrame& told, HeldKey key) {
   return context;
 }
 
+bool WriteRules::merge_folded_frame(const AddressedFrame& told, HeldKey key, Changes& changes) {
+  const KeyState& state = key->second;
+  if (!is_folded(state.object.live) || told.late || told.frame.names.empty() ||
+      told.unconditional || told.record_head.empty() || !state_.arcs[told.arc].passed.empty() ||
+      state_.is_indexed(key->first) || !state_.supports(Feature::document_text))
+    return false;
+  Draft draft{state.object, changes.seen(told.arc), {}};
+  std::optional<Change> merged = merge_folded(draft.object, draft.seen, told.frame);
+  if (!merged) return false;
+  // Only a root has idempotency records, so the fields can add no reason to keep the old ones.
+  const WallTime now = parts_.clock.wall();
+  if (!merged->replaced.empty() &&
+      late_records(draft.object.live, merged->replaced, state_.retention(key->first, now)))
+    return false;
+  const Stamp newest = draft.object.live.front().stamp;
+  state_.stamps.observe(newest, now);
+  if (state_.stamps.last() < newest) return false;  // it is far ahead, but a field's may not be
+  draft.learned = std::move(merged->learned);
+  draft.record_head = told.record_head;
+  changes.add(told.arc, key, std::move(draft));
+  return true;
+}
+
 Result<bool> WriteRules::merge_frame(const AddressedFrame& told, HeldKey key,
                                      engine::Durability durability, Changes& changes) {
   const ArcId arc_id = told.arc;
   const Frame& frame = told.frame;
   // A stamp far ahead of this clock is merged like any other; it only does not pull this clock
   // along.
-  for (const Sibling& sibling : frame.live)
-    state_.stamps.observe(sibling.stamp, parts_.clock.wall());
+  const WallTime now = parts_.clock.wall();
+  for (const Sibling& sibling : frame.live) state_.stamps.observe(sibling.stamp, now);
   ArcState& arc = state_.arcs[arc_id];
   const KeyState& state = key->second;
   Draft draft;

@@ -29,6 +29,9 @@ class WriteRules {
   /// Error busy: see HomeState::reconcile_retries().
   Result<bool> merge_frame(const AddressedFrame& told, HeldKey key, engine::Durability durability,
                            Changes& changes);
+  /// The same if both documents are folded and the frame's simply succeeds the key's. Returns
+  /// false, and changes nothing, in every other case.
+  bool merge_folded_frame(const AddressedFrame& told, HeldKey key, Changes& changes);
   /// FrameResult::context for a frame that is about to be merged. It is durable once the frame is.
   DotSet check_frame(const AddressedFrame& told, HeldKey key);
   /// After would_block: the change replaces the partial values, so KeyState::found_rows would do.

@@ -3,7 +3,6 @@
 #include "base/check.hpp"
 #include "cluster/state/view.hpp"
 #include "kv/model/shown.hpp"
-#include "kv/model/types/document.hpp"
 #include "kv/model/types/rendered.hpp"
 
 #include <algorithm>
@@ -45,10 +44,10 @@ Result<KeyVerdict> QueryJudge::judge(std::string_view key, const std::vector<Sib
     verdict.position = *std::move(position);
     return true;
   };
-  const std::string rendering = documents ? document_text(live, now) : std::string();
+  std::optional<FoundValue> rendering = documents ? rendered(live, now) : std::nullopt;
   const Sibling* first = nullptr;
   if (documents) {
-    consider(rendering);
+    if (rendering) consider(rendering->value);
   } else {
     std::vector<const Sibling*> values =
         shown(live, lww ? cluster::Conflicts::lww : cluster::Conflicts::siblings, now);
@@ -65,7 +64,7 @@ Result<KeyVerdict> QueryJudge::judge(std::string_view key, const std::vector<Sib
     if (!totals) return totals.error();
     verdict.result = query.aggregation->encode(*totals);
   } else {
-    verdict.etag = first != nullptr ? to_string(first->dot) : composite_etag(live, now);
+    verdict.etag = first != nullptr ? to_string(first->dot) : std::move(rendering->etag);
     verdict.result = query.shown_part(document);
   }
   return verdict;

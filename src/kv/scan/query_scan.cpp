@@ -3,6 +3,7 @@
 #include "base/hash.hpp"
 #include "kv/model/partial_record.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/model/text_record.hpp"
 #include "kv/scan/query_judge.hpp"
 #include "kv/scan/query_rows.hpp"
 #include "kv/scan/record_fetcher.hpp"
@@ -67,7 +68,7 @@ class RecordExaminer {
     read_bytes_ += whole_record_size(**record);  // so that all replicas end the round alike
     if (options_.mode == ReadMode::cached && read_bytes_ > judge_.bytes_per_turn)
       return Error{ErrorCode::would_block, "the query needs a lane"};
-    Result<Object> object = decode_any_record(**record);
+    Result<Object> object = decode_any_record(**record, Folding::on);
     if (!object) return object.error();
     if (std::ranges::all_of(object->live, &Sibling::removed)) return {};
     page.keys.push_back(
@@ -81,6 +82,7 @@ class RecordExaminer {
     } else {
       // This copy may be stale, so only the coordinator can tell whether the query fails.
       result_bytes_ += (*record)->size();
+      if (Status whole = unfold(object->live); !whole) return whole;
       key.live = page_key({}, *std::move(object), true, true).live;
     }
     return {};

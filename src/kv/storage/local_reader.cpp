@@ -17,7 +17,7 @@ Task<Result<LocalObject>> LocalReader::read(ArcId arc, std::string data_key, Dea
   Result<LocalObject> answer = read_cached(arc, data_key, slice);
   if (answer || answer.error().code != ErrorCode::would_block) co_return answer;
   auto work = [this, arc, slice, data_key = std::move(data_key)] {
-    return read_now(arc, data_key, {.body = slice});
+    return read_now(arc, data_key, {.body = slice}, Folding::off);
   };
   auto reading = on_lane<LocalObject>(lane_, disk_queue_, deadline, std::move(work));
   co_return co_await std::move(reading);
@@ -38,7 +38,7 @@ void LocalReader::ring_has(unsigned bits) {
 }
 
 Result<LocalObject> LocalReader::read_now(ArcId arc, const std::string& data_key,
-                                          const engine::ReadOptions& options) {
+                                          const engine::ReadOptions& options, Folding folding) {
   Result<Rows> rows = rows_of(arc, data_key, options);
   if (rows && rows->none() && arc.parent() != arc) rows = shared_rows(arc, data_key, options);
   if (!rows) return rows.error();
@@ -48,7 +48,7 @@ Result<LocalObject> LocalReader::read_now(ArcId arc, const std::string& data_key
 
   LocalObject local;
   if (rows->object) {
-    Result<Object> object = decode_any_record(*rows->object);
+    Result<Object> object = decode_any_record(*rows->object, folding);
     if (!object) return object.error();
     local.object = std::move(*object);
   }

@@ -7,6 +7,7 @@
 #include "kv/model/dot_set.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/model/text_record.hpp"
 #include "kv/storage/rebuild_gate.hpp"
 #include "kv/storage/request_archive.hpp"
 #include "runtime/deadline.hpp"
@@ -40,8 +41,9 @@ class LocalReader {
   Task<Result<LocalObject>> read(ArcId arc, std::string data_key, Deadline deadline = {},
                                  ByteSlice slice = {});
   /// What memory and page cache tell at once; error would_block if they cannot.
-  Result<LocalObject> read_cached(ArcId arc, const std::string& data_key, ByteSlice slice = {}) {
-    return read_now(arc, data_key, {.mode = ReadMode::cached, .body = slice});
+  Result<LocalObject> read_cached(ArcId arc, const std::string& data_key, ByteSlice slice = {},
+                                  Folding folding = Folding::off) {
+    return read_now(arc, data_key, {.mode = ReadMode::cached, .body = slice}, folding);
   }
 
   /// More (or fewer) arcs have a stream row from now on: reads look for it while there are any.
@@ -62,7 +64,7 @@ class LocalReader {
  private:
   struct Rows;
   Result<LocalObject> read_now(ArcId arc, const std::string& data_key,
-                               const engine::ReadOptions& options);
+                               const engine::ReadOptions& options, Folding folding);
   Result<Rows> own_rows(ArcId arc, const std::string& data_key, const engine::ReadOptions& options);
   Result<Rows> inherited_rows(ArcId arc, const std::string& data_key,
                               const engine::ReadOptions& options);

@@ -3,6 +3,7 @@
 
 #include "engine/options.hpp"
 #include "kv/model/partial_record.hpp"
+#include "kv/model/text_record.hpp"
 #include "kv/storage/expiry.hpp"
 #include "kv/storage/names.hpp"
 
@@ -24,7 +25,7 @@ constexpr engine::TableId names_table =
 inline std::optional<engine::ValueSplit> split_record(std::string_view /*key*/,
                                                       std::string_view bytes) {
   const SharedBytes record(nullptr, bytes);
-  const Result<Object> object = decode_record(record);
+  const Result<Object> object = decode_whole_record(record, Folding::on);
   std::optional<std::string> summary = object ? record_summary(object->live) : std::nullopt;
   if (!summary) return std::nullopt;
   return engine::ValueSplit{std::move(*summary), head_of_record(record, *object).size()};

@@ -273,7 +273,7 @@ Message encode(const ApplyOrder& order) {
   return message;
 }
 
-Result<ApplyOrder> decode_apply(const MessageView& message) {
+Result<ApplyOrder> decode_apply(const MessageView& message, Folding folding) {
   ApplyOrder order;
   std::string_view context_bytes, names;
   Dot unconditional, relayed;
@@ -308,8 +308,9 @@ Result<ApplyOrder> decode_apply(const MessageView& message) {
   }
   const SharedBytes record = message.attachment();
   if (record.empty()) return order;
-  Result<Object> object = decode_record(record);
+  Result<Object> object = decode_whole_record(record, order.relay ? Folding::off : folding);
   if (!object) return object.error();
+  if (const Status valid = validate_folded(object->live); !valid) return valid.error();
   if (object->rest.empty()) order.record_head = head_of_record(record, *object);
   order.frame.live = std::move(object->live);
   return order;
@@ -487,12 +488,10 @@ Result<FetchAnswer> decode_fetch_reply(const MessageView& message) {
   Result<DotSet> context = dots_of(reply.context);
   if (!context) return context.error();
   answer.context = std::move(*context);
-  answer.object.emplace();
   const SharedBytes record = message.attachment();
-  if (record.empty()) return answer;
-  Result<Object> object = decode_any_record(record);
+  Result<Object> object = record.empty() ? Result<Object>(Object()) : decode_any_record(record);
   if (!object) return object.error();
-  answer.object = std::move(*object);
+  answer.object = Object{std::move(object->live), {}};  // the context includes the record's rest
   return answer;
 }
 

@@ -9,6 +9,7 @@
 #include "kv/model/dot_set.hpp"
 #include "kv/model/merge.hpp"
 #include "kv/model/object.hpp"
+#include "kv/model/text_record.hpp"
 #include "kv/request.hpp"
 #include "kv/wire/message_view.hpp"
 #include "kv/wire/rpc.hpp"
@@ -131,7 +132,7 @@ Message encode_fetch_reply(const Result<FetchAnswer>& answer, Epoch epoch);
 
 /// Errors: corruption for what does not decode; for replies also the error that the peer answered.
 Result<WriteOrder> decode_write(const MessageView& message);
-Result<ApplyOrder> decode_apply(const MessageView& message);
+Result<ApplyOrder> decode_apply(const MessageView& message, Folding folding = Folding::off);
 Result<FetchOrder> decode_fetch(const MessageView& message);
 /// `journey`: gets the times that the coordinator told.
 Result<Outcome<Written>> decode_write_reply(const MessageView& message, Journey* journey = nullptr);

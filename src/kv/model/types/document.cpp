@@ -43,34 +43,6 @@ const Sibling* expiry_entry(const DocumentFields& fields) {
   return latest != fields.end() ? latest->entry : nullptr;
 }
 
-/// `fields` are sorted, and none is at or below another's leaf. Parents need no marker.
-std::string text_of_fields(const DocumentFields& fields) {
-  if (fields.empty()) return {};
-  std::size_t size = 0;
-  for (const DocumentField& field : fields) size += field.path.size() + field.text.size() + 4;
-  std::string out = "{";
-  out.reserve(size);
-  std::vector<std::string_view> open = {{}};  // the paths of the objects that are not closed yet
-  for (const DocumentField& field : fields) {
-    for (; !field.path.starts_with(open.back()); open.pop_back()) out += '}';
-    for (std::size_t at = open.back().size(); at < field.path.size();) {
-      const std::size_t end = field.path.find(name_terminator, at);
-      if (out.back() != '{') out += ',';
-      append_json_string(out, unescaped(field.path.substr(at, end - at)).value_or(""));
-      out += ':';
-      at = end + 1;
-      if (at == field.path.size() && field.is_leaf()) {
-        out += field.text;
-      } else {
-        out += '{';
-        open.push_back(field.path.substr(0, at));
-      }
-    }
-  }
-  out.append(open.size(), '}');
-  return out;
-}
-
 Failure document_failure(FailureCode code, std::string detail) {
   Failure failure;
   failure.code = code;
@@ -143,7 +115,7 @@ std::size_t path_bytes_of(const DocumentFields& fields) {
 }
 
 /// A document that merges have taken beyond a limit accepts writes that do not enlarge it.
-Status check_growth(const DocumentFields& before, const DocumentFields& after,
+Status check_growth(const DocumentFields& before, DocumentFields after,
                     const DocumentLimits& limits) {
   const auto exceeded = [](std::size_t limit, std::string_view unit) {
     return Error{ErrorCode::invalid_argument, over_limit("the document would have", limit, unit)};
@@ -152,6 +124,11 @@ Status check_growth(const DocumentFields& before, const DocumentFields& after,
     return exceeded(limits.entries, entries_unit);
   if (path_bytes_of(after) > std::max(limits.path_bytes, path_bytes_of(before)))
     return exceeded(limits.path_bytes, paths_unit);
+  // A byte of a path becomes at most six in the text, so most documents need not be rendered.
+  std::size_t size_max = 2;
+  for (const DocumentField& field : after) size_max += 6 * field.path.size() + field.text.size();
+  if (size_max <= limits.bytes) return {};
+  sort_by_path(after);
   const std::size_t size = text_of_fields(after).size();
   if (size > limits.bytes && size > text_of_fields(before).size())
     return exceeded(limits.bytes, "bytes");
@@ -268,8 +245,8 @@ Result<Replacement> apply_patch(const std::vector<Sibling>& live, const Document
   } else {
     for (const DocumentField& field : winners) keep(field.entry);
   }
-  sort_by_path(after);
-  if (const Status room = check_growth(before, after, patch.limits); !room) return room.error();
+  if (const Status room = check_growth(before, std::move(after), patch.limits); !room)
+    return room.error();
   for (std::size_t i = 0; i < live.size(); ++i) {
     const Sibling& entry = live[i];
     const bool spared = entry.kind == EntryKind::field && may_reappear(entry, now, steady) &&

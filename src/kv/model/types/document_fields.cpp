@@ -2,11 +2,14 @@
 
 #include "base/check.hpp"
 #include "base/coding.hpp"
+#include "json/json_string.hpp"
 #include "kv/model/types/document.hpp"
 #include "kv/model/types/document_history.hpp"
+#include "kv/model/types/member_key.hpp"
 
 #include <algorithm>
 #include <iterator>
+#include <string>
 #include <tuple>
 #include <utility>
 
@@ -49,8 +52,40 @@ DocumentField field_of(std::string_view bytes, const Sibling* entry) {
 
 void sort_by_path(DocumentFields& fields) {
   std::ranges::sort(fields, [](const DocumentField& a, const DocumentField& b) {
-    return a.path != b.path ? a.path < b.path : a.is_leaf() && !b.is_leaf();
+    const int order = a.path.compare(b.path);
+    return order != 0 ? order < 0 : a.is_leaf() && !b.is_leaf();
   });
+}
+
+std::string text_of_fields(const DocumentFields& fields) {
+  if (fields.empty()) return {};
+  std::size_t size = 0;
+  for (const DocumentField& field : fields) size += field.path.size() + field.text.size() + 4;
+  std::string out = "{";
+  out.reserve(size);
+  std::vector<std::string_view> open = {{}};  // the paths of the objects that are not closed yet
+  for (const DocumentField& field : fields) {
+    for (; !field.path.starts_with(open.back()); open.pop_back()) out += '}';
+    for (std::size_t at = open.back().size(); at < field.path.size();) {
+      const std::size_t end = field.path.find(name_terminator, at);
+      if (out.back() != '{') out += ',';
+      const std::string_view name = field.path.substr(at, end - at);
+      if (name.find(name_escape) == std::string_view::npos)
+        append_json_string(out, name);
+      else
+        append_json_string(out, unescaped(name).value_or(""));
+      out += ':';
+      at = end + 1;
+      if (at == field.path.size() && field.is_leaf()) {
+        out += field.text;
+      } else {
+        out += '{';
+        open.push_back(field.path.substr(0, at));
+      }
+    }
+  }
+  out.append(open.size(), '}');
+  return out;
 }
 
 bool written_later(const Sibling& a, const Sibling& b) {

@@ -6,6 +6,7 @@
 #include "kv/request.hpp"
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -25,6 +26,8 @@ using DocumentFields = std::vector<DocumentField>;
 
 DocumentField field_of(std::string_view bytes, const Sibling* entry = nullptr);
 void sort_by_path(DocumentFields& fields);
+/// `fields` are sorted, and none is at or below another's leaf. Parents need no marker.
+std::string text_of_fields(const DocumentFields& fields);
 
 /// Orders expiries by how long they last. 0 is never, and wraps around to the greatest number.
 inline WallTime lifetime_rank(WallTime expires) { return expires - 1; }

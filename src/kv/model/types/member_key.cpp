@@ -4,10 +4,13 @@
 #include <utility>
 
 namespace ouro::kv {
+
 namespace {
 
-/// Followed by 1 for the byte 0, and by 2 for itself.
-constexpr char name_escape = '\1';
+bool is_plain_name(std::string_view bytes) {
+  return std::ranges::none_of(bytes,
+                              [](char c) { return c == name_terminator || c == name_escape; });
+}
 
 }  // namespace
 
@@ -21,8 +24,7 @@ void append_escaped(std::string& out, std::string_view name) {
 }
 
 std::optional<std::string> unescaped(std::string_view bytes) {
-  const auto is_special = [](char c) { return c == name_terminator || c == name_escape; };
-  if (std::ranges::none_of(bytes, is_special)) return std::optional<std::string>(bytes);
+  if (is_plain_name(bytes)) return std::optional<std::string>(bytes);
   std::string name;
   name.reserve(bytes.size());
   for (std::size_t i = 0; i < bytes.size(); ++i) {
@@ -36,6 +38,8 @@ std::optional<std::string> unescaped(std::string_view bytes) {
   }
   return name;
 }
+
+bool is_escaped_name(std::string_view bytes) { return is_plain_name(bytes) || unescaped(bytes); }
 
 std::string member_key(std::string_view set, std::string_view member) {
   std::string key;

@@ -17,10 +17,14 @@ namespace ouro::kv {
 /// Ends a name. It occurs nowhere else in one, and sorts before all of its bytes.
 constexpr char name_terminator = '\0';
 
+/// Followed by 1 for the byte 0, and by 2 for itself.
+constexpr char name_escape = '\1';
+
 /// Appends `name` with the bytes 0 and 1 as two bytes each. That keeps byte order and prefixes.
 void append_escaped(std::string& out, std::string_view name);
 /// The inverse; nothing for what append_escaped() does not write.
 std::optional<std::string> unescaped(std::string_view bytes);
+bool is_escaped_name(std::string_view bytes);
 
 /// With an empty member, the prefix of all keys of the set.
 std::string member_key(std::string_view set, std::string_view member);

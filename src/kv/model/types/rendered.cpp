@@ -4,11 +4,13 @@
 #include "base/hash.hpp"
 #include "base/text.hpp"
 #include "kv/model/shown.hpp"
+#include "kv/model/text_record.hpp"
 #include "kv/model/types/counter.hpp"
 #include "kv/model/types/document.hpp"
 #include "kv/model/types/replaced_fields.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace ouro::kv {
 namespace {
@@ -23,6 +25,23 @@ std::optional<FoundValue> rendered_member(const std::vector<Sibling>& live, Wall
                     date_of(member), member.expires,      member.meta};
 }
 
+std::string etag_of_hash(std::uint64_t hash) {
+  std::string bytes;
+  put_big64(bytes, hash);
+  return to_hex(bytes);
+}
+
+/// All its entries are visible, so its ETag covers the same dots as its digest.
+FoundValue rendered_folded(const Sibling& root) {
+  FoldedDocument document = folded_document(root);
+  return {std::move(document.text),
+          "application/json",
+          etag_of_hash(document.digest),
+          document.date,
+          root.expires,
+          root.meta};
+}
+
 }  // namespace
 
 std::optional<FoundValue> rendered(const std::vector<Sibling>& live, WallTime now) {
@@ -30,6 +49,7 @@ std::optional<FoundValue> rendered(const std::vector<Sibling>& live, WallTime no
       std::ranges::find_if(live, [now](const Sibling& entry) { return is_visible(entry, now); });
   if (first == live.end()) return std::nullopt;
   if (first->kind == EntryKind::value) return rendered_member(live, now);
+  if (is_folded(live)) return rendered_folded(*first);
   FoundValue value;
   if (first->kind == EntryKind::field) {
     value.value = SharedBytes(document_text(live, now));
@@ -63,9 +83,7 @@ std::string composite_etag(const std::vector<Sibling>& live, WallTime now, std::
     put_fixed(named, entry.dot.actor.boot);
     put_fixed(named, entry.dot.counter);
   }
-  std::string bytes;
-  put_big64(bytes, hash64(named));
-  return to_hex(bytes);
+  return etag_of_hash(hash64(named));
 }
 
 std::optional<WallTime> earliest_expiry(const std::vector<Sibling>& live, WallTime now) {

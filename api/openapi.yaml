@@ -363,7 +363,8 @@ paths:
       summary: Record the lag of a trigger
       description: >-
         Needs write on the key, history on the table, and feature level 7. Gives 409 for a second lag within the same second, and 422 for a
-        new report if the cluster has 1,000 or the table 32.
+        new report if the cluster has 1,000 or the table 32. From feature level 8, the node adds the number of stored dead letters, and
+        the report is removed with its table.
       requestBody:
         required: true
         content:

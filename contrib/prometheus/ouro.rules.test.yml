@@ -354,6 +354,22 @@ tests:
               summary: Trigger b/t/dead is 10m 0s behind
               fix: Start it, or read its log. If it ended on purpose, run ouro api DELETE /v1/triggers/c/b/t/dead
 
+  - name: a trigger alerts while it has dead letters
+    interval: 1m
+    input_series:
+      - {series: 'ouro_trigger_dead_letters{job="ouro",instance="n1",checkpoint_bucket="c",trigger="b/t/n"}', values: "0 0 3 3 3 0"}
+      - {series: 'ouro_trigger_dead_letters{job="ouro",instance="n2",checkpoint_bucket="c",trigger="b/t/n"}', values: "0x5"}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: OuroTriggerHasDeadLetters}
+      - eval_time: 4m
+        alertname: OuroTriggerHasDeadLetters
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro, checkpoint_bucket: c, trigger: b/t/n}
+            exp_annotations:
+              summary: Trigger b/t/n has dead letters (3)
+              fix: Fix the handler, then send the letters again or delete them. To list them, run ouro scan c --prefix b/t/n/dead/
+      - {eval_time: 5m, alertname: OuroTriggerHasDeadLetters}
+
   - name: a bucket alerts before it reaches its quota
     interval: 1m
     input_series:

@@ -282,6 +282,14 @@ groups:
         annotations:
           summary: "Trigger {{ $labels.trigger }} is {{ $value | humanizeDuration }} behind"
           fix: "Start it, or read its log. If it ended on purpose, run ouro api DELETE /v1/triggers/{{ $labels.checkpoint_bucket }}/{{ $labels.trigger }}"
+      # The maximum ignores a node that is cut off, and so has not heard of the letters.
+      - alert: OuroTriggerHasDeadLetters
+        expr: max by (job, checkpoint_bucket, trigger) (ouro_trigger_dead_letters) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Trigger {{ $labels.trigger }} has dead letters ({{ $value }})"
+          fix: "Fix the handler, then send the letters again or delete them. To list them, run ouro scan {{ $labels.checkpoint_bucket }} --prefix {{ $labels.trigger }}/dead/"
 
   - name: ouro-autopilot
     rules:

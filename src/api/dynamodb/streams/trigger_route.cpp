@@ -5,9 +5,11 @@
 #include "api/http/json_reader.hpp"
 #include "api/http/respond.hpp"
 #include "api/http/routes.hpp"
+#include "base/feature.hpp"
 #include "cluster/state/tables.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/model/plan.hpp"
+#include "strong/service.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -16,6 +18,8 @@ namespace ouro::api {
 namespace {
 
 constexpr Duration trigger_catch_up_time = std::chrono::seconds(5);
+constexpr Duration dead_letter_count_time = std::chrono::seconds(3);
+constexpr std::size_t dead_letter_keys_max = 1000;
 
 std::optional<Problem> problem_with_trigger_key(const std::string& key) {
   if (std::ranges::count(key, '/') == 2 && !strong::check_lock_name(key)) return std::nullopt;
@@ -52,7 +56,27 @@ Checked<cluster::TriggerReport> read_trigger_report(const Call& call) {
   if (!is_new && previous->reported_us / second == now / second)
     return problem_of(Error{ErrorCode::busy, "a trigger may report once a second"}, false);
   return cluster::TriggerReport{call.name.bucket, call.name.key,
-                                now - std::min(lag, now / second) * second, now};
+                                now - std::min(lag, now / second) * second, now,
+                                is_new ? 0 : previous->dead_letters};
+}
+
+/// The node counts, because a trigger needs no permission to list. Nothing if the checkpoint's
+/// bucket cannot be listed now.
+Task<std::optional<std::uint64_t>> count_dead_letters(const Call& call) {
+  const strong::Target target{call.name.bucket, call.services.clock.now() + dead_letter_count_time};
+  strong::List list{.prefix = call.name.key + "/dead/", .limit = dead_letter_keys_max};
+  std::uint64_t letters = 0;
+  for (bool more = true; more;) {
+    const strong::Outcome<strong::Listing> page = co_await call.services.strong.list(target, list);
+    if (!page) co_return std::nullopt;
+    // The later parts of a large letter have a suffix such as ".01".
+    for (const strong::Listed& item : page->items)
+      if (item.key.find('.', list.prefix.size()) == std::string::npos) ++letters;
+    more = page->more && page->items.size() < list.limit;
+    list.limit -= page->items.size();
+    list.cursor = page->cursor;
+  }
+  co_return letters;
 }
 
 }  // namespace
@@ -65,6 +89,11 @@ Task<HttpResponse> serve_trigger_report(Call call) {
   else if (auto problem = problem_with_trigger_key(call.name.key))
     report = *std::move(problem);
   if (!report) co_return problem_response(report.error(), call.asked);
+  const std::uint32_t level = call.services.administration.state()->feature_level;
+  if (!removes && supports(level, Feature::dead_letter_reports)) {
+    const std::optional<std::uint64_t> letters = co_await count_dead_letters(call);
+    report->dead_letters = letters.value_or(report->dead_letters);
+  }
   cluster::CommandBody command = cluster::RecordTrigger{*std::move(report), removes};
   const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
   if (!applied) co_return problem_response(problem_of(applied.error(), true), call.asked);

@@ -82,6 +82,11 @@ void write_cluster(Exposition& out, const Instruments& instruments, WallTime now
   for (const cluster::TriggerReport& report : state->triggers)
     out.sample(number(cluster::seconds_since(report.delivered_us, now).count()),
                {{"checkpoint_bucket", report.bucket}, {"trigger", report.key}});
+  out.gauge("ouro_trigger_dead_letters",
+            "A trigger's stored dead letters at its last report, counted up to 1,000.");
+  for (const cluster::TriggerReport& report : state->triggers)
+    out.sample(number(report.dead_letters),
+               {{"checkpoint_bucket", report.bucket}, {"trigger", report.key}});
 
   if (liveness->members.size() > peers_max) return;
   out.gauge("ouro_peer_round_trip_seconds", "Median round-trip time of recent probes to a peer.");

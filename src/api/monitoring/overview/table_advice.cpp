@@ -88,6 +88,13 @@ std::vector<Advice> trigger_advice(const cluster::State& state, WallTime now) {
   constexpr std::chrono::minutes lag_max{5};  // as in the alert OuroTriggerLags
   std::vector<Advice> advice;
   for (const cluster::TriggerReport& report : state.triggers) {
+    if (report.dead_letters != 0)
+      advice.push_back({Severity::info, "trigger_dead_letters",
+                        fmt::format("trigger {} has dead letters ({} at its last report): fix the "
+                                    "handler, then send them again or delete them",
+                                    report.key, report.dead_letters),
+                        shell_command(with_operands({"ouro", "scan"}, {report.bucket},
+                                                    {"--prefix=" + report.key + "/dead/"}))});
     const std::chrono::seconds lag = cluster::seconds_since(report.delivered_us, now);
     if (lag <= lag_max) continue;
     advice.push_back(

@@ -1,4 +1,4 @@
-// Advice on DynamoDB tables: settings that the cluster does not meet, and triggers that lag. Pure.
+// Advice on DynamoDB tables: settings that the cluster does not meet, and failing triggers. Pure.
 #pragma once
 
 #include "api/monitoring/documents/document.hpp"
@@ -38,7 +38,7 @@ struct UnmetSetting {
 [[nodiscard]] std::vector<Advice> table_advice(const cluster::State& state,
                                                const std::vector<NodeDocument>& vitals);
 
-/// One element for each trigger that is stuck, slow or not running.
+/// One element for each trigger that is stuck, slow or not running, and one if it has dead letters.
 [[nodiscard]] std::vector<Advice> trigger_advice(const cluster::State& state, WallTime now);
 
 }  // namespace ouro::api

@@ -72,6 +72,7 @@ cli_cold = {
     'commands/cluster_report.cpp',
     'commands/engine_commands.cpp',
     'tables/checkpoint.cpp',
+    'tables/delivery_policy.cpp',
     'tables/export_folder.cpp',
     'tables/export_format.cpp',
     'tables/lambda_event.cpp',

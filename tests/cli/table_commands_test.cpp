@@ -87,20 +87,26 @@ TEST_CASE("a handler's response says how many records need no retry") {
   CHECK(handler_outcome(Error{ErrorCode::timeout, "late"}, three_records()).handled == 0);
 }
 
-TEST_CASE("only a failure that a record may have caused uses its retries") {
-  const auto rejects = [](const Result<net::HttpClientResponse>& response, bool reused = false) {
-    return !handler_outcome(response, three_records(), reused).unavailable;
+TEST_CASE("a handler's own rejection is told from a missing response and from an outage") {
+  const auto failure = [](const Result<net::HttpClientResponse>& response) {
+    return handler_outcome(response, three_records()).failure;
   };
-  for (const unsigned status : {429U, 502U, 503U, 504U})
-    CHECK_FALSE(rejects(net::HttpClientResponse{status, {}, ""}));
+  for (const unsigned status : {429U, 503U})
+    CHECK(failure(net::HttpClientResponse{status, {}, ""}) == HandlerFailure::unavailable);
+  for (const unsigned status : {502U, 504U})
+    CHECK(failure(net::HttpClientResponse{status, {}, ""}) == HandlerFailure::no_response);
   for (const unsigned status : {400U, 413U, 500U, 501U, 505U})
-    CHECK(rejects(net::HttpClientResponse{status, {}, ""}));
+    CHECK(failure(net::HttpClientResponse{status, {}, ""}) == HandlerFailure::rejected);
   for (const ErrorCode code : {ErrorCode::unreachable, ErrorCode::untrusted})
-    CHECK_FALSE(rejects(Error{code, ""}));
-  for (const ErrorCode code : {ErrorCode::timeout, ErrorCode::connection_lost}) {
-    CHECK(rejects(Error{code, ""}));
-    CHECK_FALSE(rejects(Error{code, ""}, true));
-  }
+    CHECK(failure(Error{code, ""}) == HandlerFailure::unavailable);
+  for (const ErrorCode code : {ErrorCode::timeout, ErrorCode::connection_lost})
+    CHECK(failure(Error{code, ""}) == HandlerFailure::no_response);
+  const auto listing = [&](const std::string& id) {
+    return failure(net::HttpClientResponse{
+        200, {}, R"({"batchItemFailures":[{"itemIdentifier":")" + id + "\"}]}"});
+  };
+  CHECK(listing("9") == HandlerFailure::named);
+  CHECK(listing("other") == HandlerFailure::rejected);
 }
 
 TEST_CASE("the parts of a dead letter are JSON together, even if they are of two attempts") {

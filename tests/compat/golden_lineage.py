@@ -49,7 +49,7 @@ def dead_letters(node: Server) -> dict[str, dict]:
 
 def reject_records(node: Server, last_step: int, clock: dict[str, str]) -> dict[str, dict]:
     """Turns the undelivered records into dead letters. Returns all letters."""
-    with triggering(node.binary, node, 500, "--retries", 0, **clock):
+    with triggering(node.binary, node, False, "--retries", 0, **clock):
         servers.wait_until(lambda: len(dead_letters(node)) == len(ITEMS) * (last_step + 1), "the letters are stored")
     return dead_letters(node)
 

@@ -85,16 +85,19 @@ def restorable_time(node: Server, *logs: BackupLog) -> str:
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self) -> None:
-        self.server.records += json.loads(self.rfile.read(int(self.headers["Content-Length"])))["Records"]
-        self.send_response_only(self.server.status)
+        records = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["Records"]
+        self.server.records += records
+        self.send_response_only(200)
         self.end_headers()
+        failures = [{"itemIdentifier": record["dynamodb"]["SequenceNumber"]} for record in records]
+        self.wfile.write(json.dumps({"batchItemFailures": [] if self.server.accepts else failures}).encode())
 
 
 @contextlib.contextmanager
-def triggering(binary: str, node: Server, status: int, *options: object, **environment: str) -> Iterator[list[dict]]:
-    """Runs the trigger with a handler that responds with `status`. Yields the records that it receives."""
+def triggering(binary: str, node: Server, accepts: bool, *options: object, **environment: str) -> Iterator[list[dict]]:
+    """Runs the trigger with a handler that accepts all records or none. Yields the records that it receives."""
     with http.server.HTTPServer(("127.0.0.1", 0), Handler) as handler:
-        handler.records, handler.status = [], status
+        handler.records, handler.accepts = [], accepts
         threading.Thread(target=handler.serve_forever, args=[0.05]).start()
         try:
             with running(binary, "trigger", TABLE, "--name", "mirror", "--from", "oldest", "--node", node.address,
@@ -106,7 +109,7 @@ def triggering(binary: str, node: Server, status: int, *options: object, **envir
 
 def run_trigger(binary: str, node: Server, last_step: int, **environment: str) -> list[dict]:
     """The records that the trigger delivers from its stored position. Without one, it begins at step 0."""
-    with triggering(binary, node, 204, **environment) as records:
+    with triggering(binary, node, True, **environment) as records:
         servers.wait_until(lambda: all(last_step in steps for steps in steps_by_item(records).values()),
                            lambda: f"step {last_step} is delivered: {steps_by_item(records)}")
     return records

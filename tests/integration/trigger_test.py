@@ -29,6 +29,10 @@ def change_of(record):
     return image["id"]["S"], int(image["n"]["N"])
 
 
+def naming(record):
+    return 200, {"batchItemFailures": [{"itemIdentifier": record["dynamodb"]["SequenceNumber"]}]}
+
+
 class Invocation(http.server.BaseHTTPRequestHandler):
     def log_message(self, *arguments):
         pass
@@ -38,6 +42,8 @@ class Invocation(http.server.BaseHTTPRequestHandler):
         self.server.header_names.update(self.headers.keys())
         self.server.batches.append(records)
         status, body = self.server.respond(records)
+        if status is None:  # as a TCP proxy does while its target is down
+            return
         with contextlib.suppress(ConnectionError):  # the tests kill triggers
             self.send_response(status)
             self.end_headers()
@@ -97,9 +103,14 @@ class TriggerTest(DynamoDBTest):
     def await_change(self, number, keys="a"):
         wait_until(lambda: all(number in self.seen(key) for key in keys), SECONDS, f"change {number} is delivered")
 
-    def reject(self, number):
-        self.handler.respond = lambda records: (
-            (500, "poison") if any(change_of(record)[1] == number for record in records) else (200, None))
+    def reject(self, number, status=None):
+        """Without a status, the handler names the record."""
+        def respond(records):
+            poison = [record for record in records if change_of(record)[1] == number]
+            if not poison:
+                return 200, None
+            return (status, "poison") if status else naming(poison[0])
+        self.handler.respond = respond
 
     def switch_stream(self, **specification):
         self.source.update(**specification or {"StreamSpecification": {"StreamEnabled": False}})
@@ -115,10 +126,16 @@ class TriggerTest(DynamoDBTest):
         return self.cluster.nodes[0].ask(method, f"/v1/triggers/triggers/dynamodb/{self.source.name}/{name}", body)
 
     def lag(self):
+        return self.metric("lag_seconds")
+
+    def metric(self, name):
         """-1 without a report."""
         metrics = self.cluster.nodes[0].ask("GET", "/metrics").body.decode()
-        sample = re.search(rf'^ouro_trigger_lag_seconds.*/{self.source.name}/test"}} (\d+)', metrics, re.M)
+        sample = re.search(rf'^ouro_trigger_{name}.*/{self.source.name}/test"}} (\d+)', metrics, re.M)
         return int(sample[1]) if sample else -1
+
+    def letter_keys(self, bucket="triggers"):
+        return self.ouro("scan", bucket, "--prefix", f"dynamodb/{self.source.name}/test/dead/").decode().split()
 
 
 class Delivery(TriggerTest):
@@ -140,6 +157,14 @@ class Delivery(TriggerTest):
         self.await_change(3)
         self.assertEqual(self.seen(), [1, 2, 1, 2, 2, 2, 3])
         self.assertEqual(self.handler.batches[0][0]["eventSourceARN"], self.source.latest_stream_arn)
+
+    def test_a_batch_that_outlasts_a_gateway_is_halved(self):
+        self.handler.respond = lambda records: (504 if len(records) > 2 else 200, None)
+        for number in range(8):
+            self.put(number)
+        self.trigger("--from", "oldest")
+        wait_until(lambda: len(self.handler.batches) >= 4, SECONDS, "the batch is retried")
+        self.assertEqual([len(batch) for batch in self.handler.batches[:4]], [8, 8, 4, 2])
 
     def test_latest_is_remembered_before_the_first_record(self):
         self.put(1)
@@ -255,9 +280,6 @@ class Delivery(TriggerTest):
 
 
 class DeadLetters(TriggerTest):
-    def letter_keys(self, bucket="triggers"):
-        return self.ouro("scan", bucket, "--prefix", f"dynamodb/{self.source.name}/test/dead/").decode().split()
-
     def run_recipe(self):
         script = re.search("(?s)```bash\n(set -e.*?)```", (ROOT / "docs/reference/triggers.md").read_text())[1]
         script = script.replace("orders/log", f"{self.source.name}/test").replace(":9000", f":{self.port}")
@@ -265,27 +287,54 @@ class DeadLetters(TriggerTest):
         return subprocess.run(["bash", "-c", command + script], env={**os.environ, "no_proxy": "*"},
                               capture_output=True, timeout=4 * SECONDS).returncode
 
-    def test_a_rejected_batch_is_halved_and_its_record_is_passed_only_with_the_option(self):
-        self.reject(2)
-        for number in (1, 2, 3, 4):
-            self.put(number)
-        process = self.trigger("--from", "oldest")
-        wait_until(lambda: len(self.handler.batches) >= 7, SECONDS, "the record is retried")
+    def test_a_record_that_crashes_the_handler_is_passed_only_with_the_option_and_with_evidence(self):
+        self.use_bucket("single")
+        self.reject(1, 502)
+        self.put(1)
+        self.put(2, "ab")
+        self.put(3, "b")
+        process = self.trigger("--from", "oldest", "--batch", "1")
+        wait_until(lambda: len(self.handler.batches) >= 4, SECONDS, "the record is retried")
         process.terminate()
         process.wait(SECONDS)
-        self.assertEqual((self.seen()[:7], set(self.seen()[7:]), self.letter_keys()), ([1, 2, 3, 4, 1, 2, 1], {2}, []))
+        self.assertEqual((set(self.seen()), self.seen("b"), self.letter_keys()), ({1}, [], []))
         self.handler.batches.clear()
-        process = self.trigger("--retries", "1")
-        wait_until(lambda: self.seen() == [2, 3, 4, 2, 2, 3, 4], SECONDS, self.seen)
+        process = self.trigger("--retries", "1", "--batch", "1")
+        self.await_change(2)
+        self.assertEqual([change_of(record) for record, in self.handler.batches],
+                         [("a", 1), ("b", 2), ("a", 1), ("b", 3), ("a", 1), ("a", 2)])
         key, = self.letter_keys()
         self.assertIn(key, process.output())
         self.assertEqual(json.loads(self.ouro("get", "triggers", key)),
-                         {"error": 'status 500 "poison"', "Records": self.handler.batches[1]})
+                         {"error": 'status 502 "poison"', "Records": self.handler.batches[0]})
+
+    def test_a_restart_does_not_pass_a_record_that_others_have_overtaken(self):
+        self.use_bucket("overtaken")
+        self.reject(1, 502)
+        self.put(1)
+        self.put(2, "b")
+        process = self.trigger("--from", "oldest", "--retries", "9", "--batch", "1")
+        self.await_change(2, "b")
+        process.terminate()
+        process.wait(SECONDS)
+        self.reject(None)
+        self.handler.batches.clear()
+        self.trigger()
+        self.await_change(1)
+
+    def test_an_outage_behind_a_proxy_makes_no_letters(self):
+        self.use_bucket("proxied")
+        failures = iter([None, None, None, 502, 504, 500])
+        self.handler.respond = lambda records: (next(failures, 200), None)
+        self.put(1, "ab")
+        self.put(2, "ab")
+        self.trigger("--from", "oldest", "--retries", "0", "--batch", "1")
+        self.await_change(2, "ab")
+        self.assertEqual((next(failures, "none left"), self.letter_keys()), ("none left", []))
 
     def test_item_failures_use_retries_and_a_busy_handler_does_not(self):
         statuses = iter([429, 502, 503, 504])
-        self.handler.respond = lambda records: (
-            next(statuses, 200), {"batchItemFailures": [{"itemIdentifier": records[0]["dynamodb"]["SequenceNumber"]}]})
+        self.handler.respond = lambda records: (next(statuses, 200), naming(records[0])[1])
         self.put(1)
         self.trigger("--from", "oldest", "--retries", "1", says="stored the dead letter")
         self.assertEqual(self.seen(), [1] * 6)
@@ -354,9 +403,9 @@ class Reports(TriggerTest):
         body = json.dumps({"lag_seconds": seconds})
         wait_until(lambda: self.report("PUT", body).status == 204, SECONDS, "the report is accepted", 0.2)
 
-    def findings(self):
+    def findings(self, code="trigger_lags"):
         findings = json.loads(run_ouro("doctor", "--json", *self.flags).stdout)
-        return [each["what"] for each in findings if each.get("code") == "trigger_lags"]
+        return [each["what"] for each in findings if each.get("code") == code]
 
     def test_the_lag_is_the_age_of_the_stuck_record_and_grows_after_death(self):
         self.reject(1)
@@ -382,6 +431,24 @@ class Reports(TriggerTest):
         finding, = wait_until(self.findings, SECONDS, "doctor warns", 0.2)
         self.assertIn(f"{self.source.name}/test is 10 min behind", finding)
         self.ouro(*finding.split("with ouro ")[1].split())
+        self.assertEqual(self.lag(), -1)
+
+    def test_stored_letters_are_reported_until_they_or_the_table_are_deleted(self):
+        self.reject(1)
+        self.put(1)
+        self.source.put_item(Item={"id": "b", "n": 1, "text": "\x01" * 400_000})  # its letter has three parts
+        process = self.trigger("--from", "oldest", "--retries", "0")
+        wait_until(lambda: self.metric("dead_letters") == 2, SECONDS, "the letters are reported", 0.2)
+        process.terminate()
+        process.wait(SECONDS)
+        finding, = [each for each in self.findings("trigger_dead_letters") if f"/{self.source.name}/" in each]
+        self.assertIn("test has dead letters (2 ", finding)
+        for key in self.letter_keys():
+            self.ouro("del", "triggers", key)
+        self.set_lag(0)
+        self.assertEqual(self.metric("dead_letters"), 0)
+        self.source.delete()
+        self.source.wait_until_not_exists(WaiterConfig={"Delay": 0.05, "MaxAttempts": 600})
         self.assertEqual(self.lag(), -1)
 
     def test_a_rejected_report_does_not_stop_delivery(self):

@@ -2,6 +2,7 @@
 import http.server
 import json
 import threading
+import time
 
 import checks
 from application import json_digest
@@ -12,6 +13,7 @@ from service import Service
 
 CHECKPOINTS = "triggers"
 POISON_INTERVAL = 50  # records
+RESTART_SECONDS = 11  # of the handler
 
 
 def image_digest(image):
@@ -27,6 +29,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         size = int(self.headers["Content-Length"])
         body = self.rfile.read(size)
+        if self.server.restarting.is_set():  # its TCP proxy still accepts connections, and closes them
+            return
         if len(body) == size:  # otherwise the trigger was killed
             self.send_response_only(204 if self.server.deliver(body) else 500)
             self.end_headers()
@@ -41,6 +45,7 @@ class Trigger:
         self.copy = StreamCopy(cluster.retry("a scan", lambda: orders.contents(cluster, HOME)))
         self.poison = {}  # the digests of rejected records, by sequence number
         self.mutex = threading.Lock()  # guards `copy` and `poison`
+        self.restarting = threading.Event()
         cluster.insist("bucket", "set", CHECKPOINTS, "conflict=strong", "shards=1", *cluster.strong_placement)
         cluster.strong_buckets.append(CHECKPOINTS)
         table = f"{orders.name}/{orders.name}/"
@@ -54,7 +59,7 @@ class Trigger:
     def serve(self):
         """Returns the handler's URL."""
         server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        server.deliver = self.deliver
+        server.deliver, server.restarting = self.deliver, self.restarting
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.cluster.callback(server.shutdown)
         return f"http://127.0.0.1:{server.server_port}/"
@@ -97,6 +102,13 @@ class Trigger:
             self.cluster.retry("the standby takes over", self.active)
         finally:
             killed.launch()
+        self.restart_handler()
+
+    def restart_handler(self) -> None:
+        self.report.say("the trigger's handler restarts behind its proxy")
+        self.restarting.set()
+        time.sleep(RESTART_SECONDS)
+        self.restarting.clear()
 
     def check_caught_up(self):
         self.cluster.expect("the trigger's mirror equals the table", lambda: checks.same_contents(

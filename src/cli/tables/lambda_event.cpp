@@ -24,13 +24,20 @@ HandlerOutcome partial_outcome(const nlohmann::json& failures, StreamRecords rec
       return {0, "an itemIdentifier in batchItemFailures is not a SequenceNumber of the batch"};
     lowest = std::min(lowest, static_cast<std::size_t>(record - records.begin()));
   }
-  return {lowest, "it is in batchItemFailures"};
+  return {lowest, "it is in batchItemFailures", HandlerFailure::named};
 }
 
-/// A record can crash or hang its handler, so a missing response counts once the request is sent.
-bool may_have_missed_handler(ErrorCode code, bool reused) {
-  if (code == ErrorCode::timeout || code == ErrorCode::connection_lost) return reused;
-  return code != ErrorCode::unsupported;  // a response that is too large
+HandlerFailure failure_of_error(ErrorCode code) {
+  if (code == ErrorCode::timeout || code == ErrorCode::connection_lost)
+    return HandlerFailure::no_response;
+  if (code == ErrorCode::unsupported) return HandlerFailure::rejected;  // it is too large
+  return HandlerFailure::unavailable;
+}
+
+HandlerFailure failure_of_status(unsigned status) {
+  if (status == 429 || status == 503) return HandlerFailure::unavailable;
+  if (status == 502 || status == 504) return HandlerFailure::no_response;
+  return HandlerFailure::rejected;
 }
 
 }  // namespace
@@ -77,14 +84,12 @@ std::string lambda_event(StreamRecords records, const std::string& stream_arn) {
 }
 
 HandlerOutcome handler_outcome(const Result<net::HttpClientResponse>& response,
-                               StreamRecords records, bool reused) {
+                               StreamRecords records) {
   constexpr std::size_t shown_max = 200;
-  if (!response)
-    return {0, response.error().message, may_have_missed_handler(response.error().code, reused)};
+  if (!response) return {0, response.error().message, failure_of_error(response.error().code)};
   const std::string excerpt = response->body.substr(0, shown_max);
   if (const unsigned status = response->status; status / 100 != 2)
-    return {0, fmt::format("status {} {}", status, excerpt),
-            status == 429 || (status >= 502 && status <= 504)};
+    return {0, fmt::format("status {} {}", status, excerpt), failure_of_status(status)};
   const nlohmann::json body = nlohmann::json::parse(response->body, nullptr, false);
   const auto has = [&body](const char* name) {
     return body.contains(name) && !body.at(name).is_null();

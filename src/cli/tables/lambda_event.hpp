@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include <cstddef>
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
@@ -25,15 +26,22 @@ Result<net::HttpClientRequest> handler_request(std::string_view url);
 /// {"Records":[...]}
 std::string lambda_event(StreamRecords records, const std::string& stream_arn);
 
-struct HandlerOutcome {
-  std::size_t handled = 0;   ///< The leading records that need no retry.
-  std::string problem{};     ///< Empty if those are all.
-  bool unavailable = false;  ///< The failure says nothing about the records.
+enum class HandlerFailure : std::uint8_t {
+  none,
+  unavailable,  ///< It says nothing about the records.
+  no_response,  ///< The handler is down, or the records have crashed it or taken too long.
+  rejected,     ///< The handler has responded with an error.
+  named,        ///< The first record that is not handled is in batchItemFailures.
 };
 
-/// `reused`: the connection was open before, so it may have been dead before the request.
+struct HandlerOutcome {
+  std::size_t handled = 0;  ///< The leading records that need no retry.
+  std::string problem{};    ///< Empty if those are all.
+  HandlerFailure failure = problem.empty() ? HandlerFailure::none : HandlerFailure::rejected;
+};
+
 HandlerOutcome handler_outcome(const Result<net::HttpClientResponse>& response,
-                               StreamRecords records, bool reused = false);
+                               StreamRecords records);
 
 /// `event` with the member "error", in parts that each fit a value of a strong bucket. Only the
 /// first part depends on `error`, so the parts of two attempts fit together.

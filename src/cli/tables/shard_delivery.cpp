@@ -11,9 +11,16 @@
 namespace ouro::cli {
 namespace {
 
-constexpr std::chrono::milliseconds delivery_pause_min{50};
-constexpr std::chrono::seconds idle_pause_max{1};
-constexpr std::chrono::seconds retry_pause_max{10};
+constexpr std::chrono::milliseconds stop_check_interval{50};
+
+bool is_worth_retrying(const sdk::Failure& failure, const ShardDelivery::Position& at) {
+  const bool oldest_moved = failure.code == "TrimmedDataAccessException" && at.next.empty();
+  return is_transient(failure) || failure.code == "ExpiredIteratorException" || oldest_moved;
+}
+
+std::chrono::milliseconds idle_pause(unsigned empty_reads) {
+  return std::min(delivery_backoff(empty_reads), std::chrono::milliseconds(1000));
+}
 
 }  // namespace
 
@@ -24,9 +31,12 @@ TableClient::Response open_shard(const TableClient& tables, const ShardDelivery:
   return tables.read_stream("GetShardIterator", request);
 }
 
-ShardDelivery::ShardDelivery(const DeliveryRoute& route, const sdk::Lock& lock, Position start)
+ShardDelivery::ShardDelivery(const DeliveryRoute& route, const sdk::Lock& lock,
+                             HandlerState& handler, Position start)
     : route_(route),
       lock_(lock),
+      handler_(handler),
+      policy_(route.batch_size, route.retries),
       position_(std::move(start)),
       state_{.next = position_.next},
       thread_([this] { run(); }) {}
@@ -40,6 +50,7 @@ ShardDelivery::State ShardDelivery::take_state() {
   const std::lock_guard guard(mutex_);
   State state = state_;
   state_.delivered = false;
+  state_.gave_up = false;
   return state;
 }
 
@@ -52,28 +63,33 @@ void ShardDelivery::run() {
 }
 
 sdk::Outcome<bool> ShardDelivery::deliver_pages() try {
+  bool closed = false;
   for (unsigned empty_reads = 0; may_continue();) {
-    const TableClient::Response page = read_page();
-    if (!page) {
-      const sdk::Failure failure = page.error();
-      const bool oldest_moved =
-          failure.code == "TrimmedDataAccessException" && position_.next.empty();
-      if (!is_transient(failure) && failure.code != "ExpiredIteratorException" && !oldest_moved)
-        return failure;
-      say(fmt::format("warning: cannot read {}, retrying: {}", position_.shard, failure.message));
-      iterator_.clear();
-      pause(empty_reads++, idle_pause_max);
-      continue;
+    if (!closed && policy_.wants_records()) {
+      const std::size_t held = policy_.pending().size();
+      if (const TableClient::Response page = read_page()) {
+        policy_.append(page->at("Records").get_ref<const nlohmann::json::array_t&>());
+        iterator_ = page->value("NextShardIterator", "");
+        closed = iterator_.empty();
+        position_.next = page->value(iterator_position_member, position_.next);
+        publish_progress(false);
+      } else if (is_worth_retrying(page.error(), position_)) {
+        say(fmt::format("warning: cannot read {}, retrying: {}", position_.shard,
+                        page.error().message));
+        iterator_.clear();
+      } else {
+        return page.error();
+      }
+      if (policy_.pending().size() > held) {
+        empty_reads = 0;
+        continue;
+      }
     }
-    const auto& records = page->at("Records").get_ref<const nlohmann::json::array_t&>();
-    if (!deliver(records)) break;
-    iterator_ = page->value("NextShardIterator", "");
-    if (iterator_.empty()) return true;
-    advance(page->value(iterator_position_member, position_.next), !records.empty());
-    if (records.empty())
-      pause(empty_reads++, idle_pause_max);
-    else
-      empty_reads = 0;
+    if (!policy_.pending().empty())
+      deliver();
+    else if (!closed)
+      pause(idle_pause(empty_reads++));
+    if (closed && policy_.pending().empty()) return true;
   }
   return false;
 } catch (const nlohmann::json::exception& error) {
@@ -90,46 +106,51 @@ TableClient::Response ShardDelivery::read_page() {
                                    {{"ShardIterator", iterator_}, {"Limit", route_.batch_size}});
 }
 
-bool ShardDelivery::deliver(StreamRecords records) {
-  set_watermark(records);
-  if (records.empty()) return true;
-  advance(sequence_number_of(records.front()), false);
-  for (unsigned failures = 0, rejections = 0;; pause(failures++, retry_pause_max)) {
-    const std::optional<HandlerOutcome> outcome = invoke(records);
-    if (!outcome) return false;
-    std::size_t passed = outcome->handled;
-    if (passed == records.size()) return true;
+void ShardDelivery::deliver() {
+  const auto attempt = invoke(policy_.next(health(), std::chrono::steady_clock::now()));
+  if (!attempt) return;
+  const HandlerOutcome& outcome = attempt->outcome;
+  if (outcome.failure != HandlerFailure::none)
     say(fmt::format("warning: the handler failed at record {} of {}: {}",
-                    sequence_number_of(records[passed]), position_.shard, outcome->problem));
-    if (outcome->unavailable) continue;
-    if (records.size() == 1) {
-      const bool gives_up = route_.retries && ++rejections > *route_.retries;
-      if (gives_up && store_dead_letter(records, outcome->problem)) return true;
-      continue;
-    }
-    if (passed == 0) {
-      passed = records.size() / 2;
-      if (!deliver(records.first(passed))) return false;
-    }
-    records = records.subspan(passed);
-    advance(sequence_number_of(records.front()), true);
-    set_watermark(records);
-    failures = 0;
-  }
+                    sequence_number_of(policy_.pending()[attempt->request.first + outcome.handled]),
+                    position_.shard, outcome.problem));
+  const DeliveryPolicy::Verdict verdict = policy_.record(*attempt);
+  const bool stored =
+      verdict.dead_letter && store_dead_letter(policy_.pending().first(1), outcome.problem);
+  if (stored) policy_.skip();
+  if (stored || outcome.handled > 0)
+    publish_progress(true);
+  else
+    pause(verdict.pause);
 }
 
-std::optional<HandlerOutcome> ShardDelivery::invoke(StreamRecords records) {
-  while (may_continue()) {
-    const std::optional<sdk::Limiter::Permit> permit =
-        route_.requests->acquire(std::chrono::steady_clock::now() + std::chrono::hours(1));
-    if (!permit || !may_continue()) continue;
-    net::HttpClientRequest request = route_.handler;
-    request.cancelled = [this] { return !lock_.held(); };
-    request.body = lambda_event(records, position_.stream);
-    const bool reused = connection_.is_connected();
-    return handler_outcome(connection_.send(request), records, reused);
+std::optional<DeliveryPolicy::Attempt> ShardDelivery::invoke(
+    const DeliveryPolicy::Request& chosen) {
+  using Clock = std::chrono::steady_clock;
+  std::unique_lock turn(handler_.exclusive, std::defer_lock);
+  if (chosen.exclusive) {
+    turn.lock();
+    connection_ = net::HttpClient();  // a stale connection must not count against the record
   }
-  return std::nullopt;
+  const std::optional<sdk::Limiter::Permit> permit =
+      route_.requests->acquire(Clock::now() + std::chrono::hours(1));
+  if (!permit || !may_continue()) return std::nullopt;
+  const StreamRecords records = policy_.pending().subspan(chosen.first, chosen.count);
+  net::HttpClientRequest request = route_.handler;
+  request.cancelled = [this] { return !lock_.held(); };
+  request.body = lambda_event(records, position_.stream);
+  DeliveryPolicy::Attempt attempt{.request = chosen, .health = health()};
+  const DeliveryTime sent = Clock::now();
+  attempt.outcome = handler_outcome(connection_.send(request), records);
+  attempt.ended = Clock::now();
+  const std::lock_guard guard(handler_.mutex);
+  handler_.health.note(attempt.outcome, sent, attempt.ended);
+  return attempt;
+}
+
+HandlerHealth ShardDelivery::health() const {
+  const std::lock_guard guard(handler_.mutex);
+  return handler_.health;
 }
 
 bool ShardDelivery::store_dead_letter(StreamRecords record, const std::string& error) {
@@ -149,31 +170,30 @@ bool ShardDelivery::store_dead_letter(StreamRecords record, const std::string& e
     return false;
   }
   say("warning: stored the dead letter " + key);
+  const std::lock_guard guard(mutex_);
+  state_.gave_up = true;
   return true;
 }
 
-void ShardDelivery::set_watermark(StreamRecords pending) {
-  auto time = std::chrono::system_clock::now();
+void ShardDelivery::publish_progress(bool delivered) {
+  const StreamRecords pending = policy_.pending();
+  const auto now = std::chrono::system_clock::now();
+  const std::lock_guard guard(mutex_);
+  state_.next = pending.empty() ? position_.next : sequence_number_of(pending.front());
+  if (delivered) state_.delivered = true;
   if (!pending.empty()) {
     const nlohmann::json& created =
         pending.front().at("dynamodb").at("ApproximateCreationDateTime");
-    time = std::min(time, std::chrono::system_clock::from_time_t(created.get<std::time_t>()));
+    state_.watermark =
+        std::min(now, std::chrono::system_clock::from_time_t(created.get<std::time_t>()));
+  } else if (!delivered) {  // only an empty page shows that no older record awaits delivery
+    state_.watermark = now;
   }
-  const std::lock_guard guard(mutex_);
-  state_.watermark = time;
 }
 
-void ShardDelivery::advance(std::string next, bool delivered) {
-  position_.next = std::move(next);
-  const std::lock_guard guard(mutex_);
-  state_.next = position_.next;
-  if (delivered) state_.delivered = true;
-}
-
-void ShardDelivery::pause(unsigned repeats, std::chrono::milliseconds most) const {
-  auto left = std::min(most, delivery_pause_min * (1 << std::min(repeats, 16U)));
-  for (; left.count() > 0 && may_continue(); left -= delivery_pause_min)
-    pause_for(delivery_pause_min);
+void ShardDelivery::pause(std::chrono::milliseconds time) const {
+  for (; time.count() > 0 && may_continue(); time -= stop_check_interval)
+    pause_for(stop_check_interval);
 }
 
 }  // namespace ouro::cli

@@ -1,7 +1,7 @@
 // Delivers the records of one stream shard to a trigger's handler, a batch at a time.
 #pragma once
 
-#include "cli/tables/lambda_event.hpp"
+#include "cli/tables/delivery_policy.hpp"
 #include "cli/tables/table_client.hpp"
 #include "client/sdk/limiter.hpp"
 
@@ -31,9 +31,16 @@ struct DeliveryRoute {
   unsigned batch_size = 0;
   /// Each request to the handler holds a permit.
   std::unique_ptr<sdk::Limiter> requests;
-  /// Of a single rejected record, before it becomes a dead letter. Absent: no limit.
+  /// Counted retries of a record before it becomes a dead letter. Absent: no limit.
   std::optional<unsigned> retries;
   std::string dead_letter_prefix;
+};
+
+/// What the shards of a trigger share while it holds its lock.
+struct HandlerState {
+  std::mutex exclusive;  ///< Held during a request that DeliveryPolicy marks as exclusive.
+  std::mutex mutex;      ///< Guards `health`.
+  HandlerHealth health;
 };
 
 /// Runs on a thread of its own until the shard ends, the lock is lost, reading fails for good, or
@@ -48,14 +55,16 @@ class ShardDelivery {
   struct State {
     std::string next{};
     bool delivered = false;  ///< Any record, since the previous take_state().
+    bool gave_up = false;    ///< It has stored a dead letter since then.
     bool finished = false;   ///< The shard is closed, and all its records are delivered.
     bool running = true;
     std::optional<sdk::Failure> failure{};
     Watermark watermark{};
   };
 
-  /// `route` and `lock` must outlive it.
-  ShardDelivery(const DeliveryRoute& route, const sdk::Lock& lock, Position start);
+  /// `route`, `lock` and `handler` must outlive it.
+  ShardDelivery(const DeliveryRoute& route, const sdk::Lock& lock, HandlerState& handler,
+                Position start);
   ~ShardDelivery();
   ShardDelivery(const ShardDelivery&) = delete;
   ShardDelivery& operator=(const ShardDelivery&) = delete;
@@ -69,22 +78,24 @@ class ShardDelivery {
   /// True at the end of the shard.
   sdk::Outcome<bool> deliver_pages();
   TableClient::Response read_page();
-  /// False if it had to stop first.
-  bool deliver(StreamRecords records);
-  /// One request to the handler. Nothing if it had to stop first.
-  std::optional<HandlerOutcome> invoke(StreamRecords records);
+  /// Sends one request, and does what the policy then asks for.
+  void deliver();
+  /// Nothing if it had to stop first.
+  std::optional<DeliveryPolicy::Attempt> invoke(const DeliveryPolicy::Request& chosen);
+  HandlerHealth health() const;
   /// `record` has one element. Logs the result.
   bool store_dead_letter(StreamRecords record, const std::string& error);
-  void advance(std::string next, bool delivered);
-  /// `pending` is what remains of the current page.
-  void set_watermark(StreamRecords pending);
+  /// Sets the position and the watermark of state_ to the oldest undelivered record.
+  void publish_progress(bool delivered);
   bool may_continue() const { return !stopped_ && lock_.held(); }
-  /// Sleeps twice as long for each of `repeats`, up to `most`.
-  void pause(unsigned repeats, std::chrono::milliseconds most) const;
+  /// Ends early if it must stop.
+  void pause(std::chrono::milliseconds time) const;
 
   const DeliveryRoute& route_;
   const sdk::Lock& lock_;
-  Position position_;
+  HandlerState& handler_;
+  DeliveryPolicy policy_;
+  Position position_;     // of reading; the policy holds the undelivered records before it
   std::string iterator_;  // empty: a new one is needed
   net::HttpClient connection_;
   std::atomic<bool> stopped_ = false;

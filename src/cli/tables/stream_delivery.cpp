@@ -20,7 +20,7 @@ constexpr std::chrono::milliseconds busy_save_interval{500};
 constexpr std::chrono::seconds idle_save_interval{60};
 constexpr std::chrono::seconds shard_listing_interval{5};
 constexpr std::chrono::seconds lag_report_interval{60};
-constexpr std::chrono::seconds first_lag_delay{2};
+constexpr std::chrono::seconds early_report_delay{2};
 
 struct StreamListing {
   std::string status{};
@@ -169,7 +169,7 @@ class StreamDelivery {
     if (oldest)
       report["lag_seconds"] = std::max<std::int64_t>(
           0, (std::chrono::system_clock::now() - *oldest) / std::chrono::seconds(1));
-    next_report_ = Clock::now() + (oldest ? lag_report_interval : first_lag_delay);
+    next_report_ = Clock::now() + (oldest ? lag_report_interval : early_report_delay);
     report_ = std::async(std::launch::async, [this, report] {
       const sdk::Outcome<void> sent = trigger_.route.tables.report_trigger(
           lock_.fenced().name() + '/' + trigger_.key, report, [this] { return ended_.load(); });
@@ -184,6 +184,7 @@ class StreamDelivery {
       TriggerCheckpoint::Shard& shard = checkpoint_.shards.at(at->first);
       if (state.delivered || state.finished || (shard.next.empty() && !state.next.empty()))
         next_save_ = std::min(next_save_, Clock::now() + busy_save_interval);
+      if (state.gave_up) next_report_ = std::min(next_report_, Clock::now() + early_report_delay);
       shard.next = state.next;
       shard.finished = state.finished;
       watermarks_[at->first] = state.watermark;
@@ -196,7 +197,7 @@ class StreamDelivery {
   void start_readable_shards() {
     for (const std::string& id : checkpoint_.readable_shards())
       deliveries_.try_emplace(
-          id, trigger_.route, lock_,
+          id, trigger_.route, lock_, handler_,
           ShardDelivery::Position{checkpoint_.stream, id, checkpoint_.shards.at(id).next});
   }
 
@@ -227,6 +228,7 @@ class StreamDelivery {
   const Trigger& trigger_;
   const sdk::Lock& lock_;
   TriggerCheckpoint checkpoint_;
+  HandlerState handler_;
   std::map<std::string, ShardDelivery> deliveries_;  // at most one for each shard of the bucket
   std::optional<sdk::Failure> failure_;
   Clock::time_point next_listing_{};

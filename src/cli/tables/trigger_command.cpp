@@ -185,9 +185,8 @@ void add_trigger(CLI::App& app, Chosen& chosen) {
                 "Instead of --url: move the position past a gap or to the next stream, and exit")
       ->excludes("--url");
   command
-      .add_option(
-          "--retries", arguments->retries,
-          "Store a rejected record as a dead letter after this many retries; default: never")
+      .add_option("--retries", arguments->retries,
+                  "Store a failing record as a dead letter after this many retries; default: never")
       ->check(CLI::Range(0, 10'000));
   const auto add = [&command](const char* name, auto& value, const char* help) {
     return command.add_option(name, value, help)->capture_default_str();

@@ -2423,6 +2423,8 @@ components:
         name: { type: string }
         partition_key: { $ref: "#/components/schemas/KeyAttribute" }
         sort_key: { $ref: "#/components/schemas/KeyAttribute" }
+        partition_keys: { type: array, items: { $ref: "#/components/schemas/KeyAttribute" }, description: "Only if a key of the index has several attributes: all of the partition key. partition_key is the first." }
+        sort_keys: { type: array, items: { $ref: "#/components/schemas/KeyAttribute" }, description: The same for the sort key. }
         items: { type: integer, description: Absent until every shard has counted them. }
         bytes: { type: integer, description: "As stored, in one replica." }
         state: { enum: [creating, active] }

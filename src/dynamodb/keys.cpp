@@ -8,7 +8,7 @@
 
 #include <fmt/core.h>
 
-#include <array>
+#include <span>
 #include <utility>
 
 namespace ouro::dynamodb {
@@ -16,11 +16,6 @@ namespace {
 
 /// Sorts before every escaped byte.
 constexpr std::string_view term_terminator("\0\1", 2);
-
-/// The second is null without a sort key.
-std::array<const KeyAttribute*, 2> key_attributes(const KeySchema& schema) {
-  return {&schema.partition, schema.sort ? &*schema.sort : nullptr};
-}
 
 std::string sortable(const Value& value) {
   return value.type == Type::number ? sortable_number(value.bytes) : value.bytes;
@@ -39,16 +34,24 @@ void append_hash(std::string& out, std::uint64_t hash) {
   for (int shift = 28; shift >= 0; shift -= 4) out += "0123456789abcdef"[hash >> shift & 15];
 }
 
-std::string with_partition(std::string out, const Value& partition) {
-  const std::string bytes = sortable(partition);
-  out.reserve(out.size() + bytes.size() + 48);
-  append_hash(out, hash64(bytes) >> 32);
-  out.append(1, ':')
-      .append(std::to_string(bytes.size()))
-      .append(1, ':')
-      .append(bytes)
-      .push_back('/');
+std::string with_partition(std::string out, std::span<const Value> partition) {
+  std::string hashed, sized;
+  for (const Value& value : partition) {
+    const std::string bytes = sortable(value);
+    hashed += bytes;
+    sized.append(std::to_string(bytes.size())).append(1, ':').append(bytes).push_back('/');
+  }
+  out.reserve(out.size() + sized.size() + 48);
+  append_hash(out, hash64(hashed) >> 32);
+  out.append(1, ':').append(sized);
   return out;
+}
+
+/// How the terms with this partition key and these first attributes of the sort key begin.
+std::string term_prefix(std::span<const Value> partition, std::span<const Value> sort) {
+  std::string prefix = with_partition({}, partition);
+  for (const Value& value : sort) prefix.append(escaped_sortable(value)).append(term_terminator);
+  return prefix;
 }
 
 /// The first string after all that begin with `prefix`, which has a byte other than 0xff.
@@ -58,8 +61,8 @@ std::string after_prefix(std::string prefix) {
   return prefix;
 }
 
-std::size_t size_limit(const KeySchema& schema, std::string_view attribute) {
-  return attribute == schema.partition.name ? partition_key_size_max : sort_key_size_max;
+std::size_t size_limit(const KeySchema& schema, std::size_t at) {
+  return at < schema.partition_count ? partition_key_size_max : sort_key_size_max;
 }
 
 std::string empty_key_text(const Value& value) {
@@ -70,11 +73,9 @@ std::string empty_key_text(const Value& value) {
 /// The attributes of a stored item that the schema names.
 Item stored_key(const KeySchema& schema, const JsonTree& item) {
   Item key;
-  for (const KeyAttribute* attribute : key_attributes(schema)) {
-    if (attribute == nullptr) break;
-    if (std::optional<Value> value = stored_attribute(item, attribute->name))
-      assign(key, attribute->name, std::move(*value));
-  }
+  for (const KeyAttribute& attribute : schema.attributes)
+    if (std::optional<Value> value = stored_attribute(item, attribute.name))
+      assign(key, attribute.name, std::move(*value));
   return key;
 }
 
@@ -86,14 +87,8 @@ std::string unescaped(std::string_view escaped) {
   return bytes;
 }
 
-/// Of a key, or with `escaped` of a term without its terminator. The caller verifies the result by
-/// encoding it.
+/// Of a key, or with `escaped` of a term. The caller verifies the result by encoding it.
 Item attributes_in(const KeySchema& schema, std::string_view key, bool escaped) {
-  const std::size_t length_at = key.find(':') + 1, partition_at = key.find(':', length_at) + 1;
-  if (partition_at == 0) return {};
-  const auto length =
-      parse_integer<std::size_t>(key.substr(length_at, partition_at - length_at - 1));
-  if (!length || *length >= key.size() - partition_at) return {};
   Item item;
   const auto add = [&item](const KeyAttribute& attribute, std::string_view text) {
     const Type type = type_of(attribute);
@@ -101,9 +96,19 @@ Item attributes_in(const KeySchema& schema, std::string_view key, bool escaped) 
         type == Type::number ? number_from_sortable(text) : std::string(text);
     if (bytes) assign(item, attribute.name, Value(type, *std::move(bytes)));
   };
-  add(schema.partition, key.substr(partition_at, *length));
-  const std::string_view sort = key.substr(partition_at + *length + 1);
-  if (schema.sort) add(*schema.sort, escaped ? unescaped(sort) : std::string(sort));
+  std::string_view rest = key.substr(key.find(':') + 1);
+  for (const KeyAttribute& attribute : schema.partition()) {
+    const std::size_t start = rest.find(':') + 1;
+    const auto length = parse_integer<std::size_t>(rest.substr(0, start - 1));
+    if (start == 0 || !length || *length >= rest.size() - start) return {};
+    add(attribute, rest.substr(start, *length));
+    rest.remove_prefix(start + *length + 1);
+  }
+  for (const KeyAttribute& attribute : schema.sort()) {
+    const std::string_view text = escaped ? rest.substr(0, rest.find(term_terminator)) : rest;
+    add(attribute, escaped ? unescaped(text) : std::string(text));
+    rest.remove_prefix(std::min(rest.size(), text.size() + term_terminator.size()));
+  }
   return item;
 }
 
@@ -146,18 +151,22 @@ Type type_of(const KeyAttribute& attribute) {
 std::string table_prefix(std::string_view table) { return std::string(table) + '/'; }
 
 std::string partition_prefix(std::string_view table, const Value& partition) {
-  return with_partition(table_prefix(table), partition);
+  return with_partition(table_prefix(table), {&partition, 1});
 }
 
-Status check_key_value(const KeySchema& schema, std::string_view attribute, const Value& value) {
+Status check_key_value(const KeySchema& schema, std::size_t at, const Value& value,
+                       std::size_t preceding) {
   if (value.bytes.empty())
     return validation_error(fmt::format("One or more parameter values are not valid. {} Key: {}",
-                                        empty_key_text(value), attribute));
-  if (value.bytes.size() <= size_limit(schema, attribute)) return {};
+                                        empty_key_text(value), schema.attributes[at].name));
+  if (preceding + size_of(value) <= size_limit(schema, at)) return {};
+  if (at >= schema.partition_count)
+    return invalid_parameter(
+        "Aggregated size of all range keys has exceeded the size limit of 1024 bytes");
   return invalid_parameter(
-      attribute == schema.partition.name
+      preceding == 0
           ? "Size of hashkey has exceeded the maximum size limit of2048 bytes"
-          : "Aggregated size of all range keys has exceeded the size limit of 1024 bytes");
+          : "Aggregated size of all hash keys has exceeded the size limit of 2048 bytes");
 }
 
 Result<std::string> encode_key(std::string_view table, const KeySchema& schema, const Item& key) {
@@ -165,25 +174,23 @@ Result<std::string> encode_key(std::string_view table, const KeySchema& schema, 
     const Value* const value = find(key, attribute.name);
     return value != nullptr && value->type == type_of(attribute);
   };
-  if (key.size() != (schema.sort ? 2U : 1U) || !has(schema.partition) ||
-      (schema.sort && !has(*schema.sort)))
+  if (key.size() != schema.attributes.size() || !std::ranges::all_of(schema.attributes, has))
     return validation_error("The provided key element does not match the schema");
   return key_of_item(table, schema, key);
 }
 
 Result<std::string> key_of_item(std::string_view table, const KeySchema& schema, const Item& item) {
   std::string key;
-  for (const KeyAttribute* attribute : key_attributes(schema)) {
-    if (attribute == nullptr) break;
-    const Value* const value = find(item, attribute->name);
+  for (std::size_t at = 0; at < schema.attributes.size(); ++at) {
+    const KeyAttribute& attribute = schema.attributes[at];
+    const Value* const value = find(item, attribute.name);
     if (value == nullptr)
-      return invalid_parameter(fmt::format("Missing the key {} in the item", attribute->name));
-    if (value->type != type_of(*attribute))
+      return invalid_parameter(fmt::format("Missing the key {} in the item", attribute.name));
+    if (value->type != type_of(attribute))
       return invalid_parameter(fmt::format("Type mismatch for key {} expected: {} actual: {}",
-                                           attribute->name, name(type_of(*attribute)),
+                                           attribute.name, name(type_of(attribute)),
                                            name(value->type)));
-    if (const Status valid = check_key_value(schema, attribute->name, *value); !valid)
-      return valid.error();
+    if (const Status valid = check_key_value(schema, at, *value); !valid) return valid.error();
     if (key.empty())
       key = partition_prefix(table, *value);
     else
@@ -201,21 +208,22 @@ std::optional<Item> decode_key(std::string_view table, const KeySchema& schema,
 }
 
 void copy_key_attributes(const KeySchema& schema, const Item& item, Item& key) {
-  for (const KeyAttribute* attribute : key_attributes(schema)) {
-    if (attribute == nullptr) break;
-    if (const Value* const value = find(item, attribute->name))
-      assign(key, attribute->name, *value);
-  }
+  for (const KeyAttribute& attribute : schema.attributes)
+    if (const Value* const value = find(item, attribute.name)) assign(key, attribute.name, *value);
 }
 
 std::optional<std::string> index_term(const KeySchema& index, const Item& item) {
-  const Value* const partition = find(item, index.partition.name);
-  const Value* const sort = index.sort ? find(item, index.sort->name) : nullptr;
-  if (partition == nullptr || (index.sort && sort == nullptr) || !check_index_key("", index, item))
-    return std::nullopt;
-  std::string term = with_partition({}, *partition);
-  if (sort != nullptr) term += escaped_sortable(*sort);
-  term += term_terminator;
+  if (!check_index_key("", index, item)) return std::nullopt;
+  std::vector<Value> values;
+  values.reserve(index.attributes.size());
+  for (const KeyAttribute& attribute : index.attributes) {
+    const Value* const value = find(item, attribute.name);
+    if (value == nullptr) return std::nullopt;
+    values.push_back(*value);
+  }
+  std::string term = term_prefix(std::span(values).first(index.partition_count),
+                                 std::span(values).subspan(index.partition_count));
+  if (index.sort().empty()) term += term_terminator;
   return term;
 }
 
@@ -224,30 +232,33 @@ std::optional<std::string> index_term(const KeySchema& index, const JsonTree& it
 }
 
 std::optional<Item> decode_term(const KeySchema& index, std::string_view term) {
-  if (!term.ends_with(term_terminator)) return std::nullopt;
-  Item item = attributes_in(index, term.substr(0, term.size() - term_terminator.size()), true);
+  Item item = attributes_in(index, term, true);
   if (index_term(index, item) != term) return std::nullopt;
   return item;
 }
 
 Status check_index_key(std::string_view index_name, const KeySchema& index, const Item& item) {
-  for (const KeyAttribute* attribute : key_attributes(index)) {
-    const Value* const value = attribute != nullptr ? find(item, attribute->name) : nullptr;
+  std::size_t size = 0;  // of the partition key so far, and then of the sort key
+  for (std::size_t at = 0; at < index.attributes.size(); ++at) {
+    if (at == index.partition_count) size = 0;
+    const KeyAttribute& attribute = index.attributes[at];
+    const Value* const value = find(item, attribute.name);
     if (value == nullptr) continue;
-    if (value->type != type_of(*attribute))
+    if (value->type != type_of(attribute))
       return invalid_parameter(
           fmt::format("Type mismatch for Index Key {} Expected: {} Actual: {} IndexName: {}",
-                      attribute->name, name(type_of(*attribute)), name(value->type), index_name));
+                      attribute.name, name(type_of(attribute)), name(value->type), index_name));
     if (value->bytes.empty())
       return validation_error(fmt::format(
           "One or more parameter values are not valid. A value specified for a secondary index key "
           "is not supported. {} IndexName: {}, IndexKey: {}",
-          empty_key_text(*value), index_name, attribute->name));
-    if (const std::size_t limit = size_limit(index, attribute->name); value->bytes.size() > limit)
+          empty_key_text(*value), index_name, attribute.name));
+    size += size_of(*value);
+    if (const std::size_t limit = size_limit(index, at); size > limit)
       return invalid_parameter(
           fmt::format("Size limit exceeded for Index Key {} Actual Size: {} bytes Max Size: {} "
                       "bytes IndexName: {}",
-                      attribute->name, value->bytes.size(), limit, index_name));
+                      attribute.name, size, limit, index_name));
   }
   return {};
 }
@@ -257,11 +268,11 @@ Status check_index_key(std::string_view index_name, const KeySchema& index, cons
 }
 
 KeySpan table_span(std::string_view table, const KeyCondition& condition) {
-  return span_of(partition_prefix(table, condition.partition), condition, false);
+  return span_of(with_partition(table_prefix(table), condition.partition), condition, false);
 }
 
 KeySpan index_span(const KeyCondition& condition) {
-  return span_of(with_partition({}, condition.partition), condition, true);
+  return span_of(term_prefix(condition.partition, condition.leading), condition, true);
 }
 
 KeySpan segment_span(std::string_view prefix, std::uint32_t segment, std::uint32_t total) {

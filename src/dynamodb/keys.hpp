@@ -3,21 +3,26 @@
 //   key:   TABLE/HASH:LENGTH:PARTITION/SORT
 //   term:  HASH:LENGTH:PARTITION/ESCAPED-SORT TERMINATOR
 //
-// No term is a prefix of another. A position in an index is a term followed by the item's key.
+// The term of a composite key repeats LENGTH:PARTITION/ and ESCAPED-SORT TERMINATOR for each
+// attribute. No term is a prefix of another. A position in an index is a term followed by the
+// item's key.
 #pragma once
 
 #include "cluster/state/tables.hpp"
 #include "dynamodb/json.hpp"
 #include "dynamodb/value.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace ouro::dynamodb {
 
+/// Each limits the sum of the attributes of a composite key.
 constexpr std::size_t partition_key_size_max = 2048;
 constexpr std::size_t sort_key_size_max = 1024;
 
@@ -26,7 +31,7 @@ using cluster::KeySchema;
 
 Type type_of(const KeyAttribute& attribute);
 inline bool is_key(const KeySchema& schema, std::string_view attribute) {
-  return attribute == schema.partition.name || (schema.sort && attribute == schema.sort->name);
+  return std::ranges::count(schema.attributes, attribute, &KeyAttribute::name) != 0;
 }
 
 /// "TABLE/", with which all keys of the table begin.
@@ -43,8 +48,10 @@ std::optional<Item> decode_key(std::string_view table, const KeySchema& schema,
                                std::string_view key);
 /// Copies the schema's attributes that `item` has into `key`.
 void copy_key_attributes(const KeySchema& schema, const Item& item, Item& key);
-/// Rejects an empty or overlong value of the key attribute `attribute`.
-Status check_key_value(const KeySchema& schema, std::string_view attribute, const Value& value);
+/// Rejects an empty or overlong value of the schema's attribute number `at`. `preceding` is the
+/// size of the values before it in the same partition or sort key.
+Status check_key_value(const KeySchema& schema, std::size_t at, const Value& value,
+                       std::size_t preceding = 0);
 
 /// Nothing if the index omits the item: a key attribute is absent, or check_index_key() fails.
 /// A tree is a parsed stored item.
@@ -69,8 +76,9 @@ struct KeyCondition {
     begins_with
   };
 
-  Value partition{};
-  Op op = Op::any;  ///< On the sort key.
+  std::vector<Value> partition{};  ///< One for each attribute.
+  std::vector<Value> leading{};  ///< What the first attributes of a composite sort key must equal.
+  Op op = Op::any;               ///< On the next attribute of the sort key.
   Value operand{};
   Value upper{};  ///< Of `between`.
 };

@@ -24,8 +24,8 @@ constexpr std::string_view update = R"({"TableName":"orders","Key":{"id":{"S":"a
   "ReturnValues":"UPDATED_NEW","ReturnConsumedCapacity":"INDEXES"})";
 
 inline cluster::SharedTable orders() {
-  cluster::TableDefinition table{.name = "orders", .id = 1, .key = {{"id"}}};
-  table.indexes.push_back({.name = "by_g", .id = 2, .key = {{"g"}}, .ready = true});
+  cluster::TableDefinition table{.name = "orders", .id = 1, .key = {{{"id"}}}};
+  table.indexes.push_back({.name = "by_g", .id = 2, .key = {{{"g"}}}, .ready = true});
   return std::make_shared<const cluster::TableDefinition>(std::move(table));
 }
 

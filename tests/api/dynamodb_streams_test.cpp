@@ -28,7 +28,7 @@ cluster::TableDefinition streamed() {
   return {.name = "orders",
           .id = 1,
           .epoch = 7,
-          .key = {{"id"}},
+          .key = {{{"id"}}},
           .stream = cluster::TableStream{2, cluster::StreamView::new_and_old_images, 5000}};
 }
 
@@ -117,8 +117,8 @@ TEST_CASE("the record of an expiry names the service, and needs its old image") 
 }
 
 TEST_CASE("the key attributes of a record are decoded from its stored key") {
-  const cluster::KeySchema schema{{"p", cluster::KeyType::binary},
-                                  cluster::KeyAttribute{"s", cluster::KeyType::number}};
+  const cluster::KeySchema schema{
+      {{"p", cluster::KeyType::binary}, {"s", cluster::KeyType::number}}};
   for (const char* number : {"0", "1", "-1", "120", "-0.0305", "1e-130", "-9.9e125", "9.9e125"}) {
     const dynamodb::Item item{{"p", {dynamodb::Type::binary, "1:/\xff"}},
                               {"s", {dynamodb::Type::number, *dynamodb::canonical_number(number)}}};

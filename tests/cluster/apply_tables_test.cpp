@@ -23,8 +23,8 @@ State with_orders(std::uint32_t level = 5) {
   const TableDefinition orders{
       .name = "orders",
       .id = 1,
-      .key = {{"id"}},
-      .indexes = {{.name = "by_day", .id = 2, .key = {{"day", KeyType::number}}}},
+      .key = {{{"id"}}},
+      .indexes = {{.name = "by_day", .id = 2, .key = {{{"day", KeyType::number}}}}},
       .ttl = TimeToLive{"until", 3},
       .tags = {{"team", "shop"}}};
   CHECK(refused(state, set(orders)).code == ErrorCode::not_found);
@@ -53,8 +53,8 @@ TEST_CASE("a change of a table needs its present epoch, and keeps its keys") {
   CHECK(refused(state, set(table)).code == ErrorCode::stale_epoch);
   table = orders_in(state);
   SECTION("id") { table.id = 7; }
-  SECTION("key") { table.key.partition.name = "other"; }
-  SECTION("index key") { table.indexes[0].key.partition.type = KeyType::string; }
+  SECTION("key") { table.key.attributes[0].name = "other"; }
+  SECTION("index key") { table.indexes[0].key.attributes[0].type = KeyType::string; }
   SECTION("TTL") { table.ttl = {"other", 3}; }
   CHECK(refused(state, set(table)).code == ErrorCode::invalid_argument);
 }
@@ -108,7 +108,7 @@ TEST_CASE("from level 8, the report of a trigger has dead letters, and ends with
 TEST_CASE("a cluster at its limit of tables creates none, but changes those that it has") {
   State state = with_orders();
   TableSet full = *state.tables.at("b");
-  TableDefinition table{.name = "first", .id = 5, .key = {{"id"}}};
+  TableDefinition table{.name = "first", .id = 5, .key = {{{"id"}}}};
   for (; full.by_name.size() < TableLimits::per_cluster;
        table.name = "table" + std::to_string(++table.id))
     full.by_name[table.name] = std::make_shared<const TableDefinition>(table);
@@ -119,8 +119,40 @@ TEST_CASE("a cluster at its limit of tables creates none, but changes those that
   done(state, set(table));
 }
 
+KeySchema composite_key(std::size_t partition, std::size_t sort) {
+  KeySchema key{.partition_count = partition};
+  while (key.attributes.size() < partition + sort)
+    key.attributes.push_back({std::to_string(key.attributes.size())});
+  return key;
+}
+
+TEST_CASE("only a global index has composite keys, of up to four attributes and from level 8") {
+  const TableDefinition orders = orders_in(with_orders());
+  for (std::size_t partition = 1; partition <= 5; ++partition) {
+    for (std::size_t sort = 0; sort <= 5; ++sort) {
+      CAPTURE(partition, sort);
+      const bool simple = partition == 1 && sort <= 1;
+      TableDefinition table = orders;
+      table.indexes[0].key = composite_key(partition, sort);
+      const Result<TableDefinition> decoded = decode_table(encode_table(table));
+      REQUIRE(decoded.has_value() == (partition <= 4 && sort <= 4));
+      if (!decoded) continue;
+      CHECK(*decoded == table);
+      CHECK(check_level(command(set(table)), 7).has_value() == simple);
+      CHECK(check_level(command(set(table)), 8).has_value());
+      table.key = table.indexes[0].key;
+      CHECK(check_table(table).has_value() == simple);
+      table.key = composite_key(1, 1);
+      table.indexes[0].local = true;
+      CHECK(check_table(table).has_value() == (simple && sort == 1));
+    }
+  }
+}
+
 TEST_CASE("a damaged table definition is rejected, or is another canonical one") {
-  const std::string bytes = encode_table(orders_in(with_orders()));
+  TableDefinition orders = orders_in(with_orders());
+  orders.indexes.push_back({.name = "composite", .id = 4, .key = composite_key(2, 2)});
+  const std::string bytes = encode_table(orders);
   for (std::size_t bit = 0; bit < 8 * bytes.size(); ++bit) {
     CHECK(decode_table(bytes.substr(0, bit / 8)).has_error());
     std::string flipped = bytes;

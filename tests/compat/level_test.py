@@ -5,7 +5,7 @@ import re
 import unittest
 
 import servers
-from dynamodb_calls import create_table, headers_of
+from dynamodb_calls import call, create_table, definition, headers_of, index, items, key_schema
 from golden_cluster import golden_servers
 from golden_tables import ENCRYPTED_TABLE
 from releases import V0_2_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0
@@ -158,6 +158,36 @@ class Level6(IdentityRow, unittest.TestCase):
 
 class Level7(IdentityRow, unittest.TestCase):
     release = V0_7_0
+
+    def test_composite_keys_wait_for_the_level_also_in_a_restore(self) -> None:
+        composite = {**index("composite"), "KeySchema": key_schema("shop") + key_schema("id", "label")}
+        types = {"id": "S", "shop": "S", "label": "S"}
+        table = definition("tickets", ["id"], types, GlobalSecondaryIndexes=[composite])
+        item = {name: {"S": name} for name in types}
+        [source] = servers.start_cluster(self.addCleanup, ["n1"], servers.CURRENT)
+        create_table(source, table)
+        call(source, "PutItem", TableName="tickets", Item=item)
+        servers.output_of(source.command("backup", "create", source.root / "backups"))
+        source.stop()
+
+        nodes = golden_servers(V0_7_0, self.addCleanup)
+        servers.start(nodes, servers.CURRENT)
+        servers.wait_until_connected(nodes)
+        servers.wait_until_available(nodes, "dynamodb")
+        node, reason = nodes[0], b"several attributes in a key needs feature level 8"
+        update = {"TableName": "empty", "AttributeDefinitions": table["AttributeDefinitions"],
+                  "GlobalSecondaryIndexUpdates": [{"Create": composite}]}
+        for operation, request in (("CreateTable", table), ("UpdateTable", update)):
+            self.assertIn(reason, node.ask("POST", "/", json.dumps(request), headers_of(operation)).body)
+        restore = "backup", "restore", source.root / "backups", "--yes"
+        before = call(node, "ListTables"), items(node, "Scan", TableName="orders")
+        self.assertIn(reason, node.command(*restore).stderr)
+        self.assertEqual((call(node, "ListTables"), items(node, "Scan", TableName="orders")), before)
+
+        servers.raise_feature_level(nodes, 8)
+        call(node, "UpdateTable", **update)
+        servers.output_of(node.command(*restore, "--table", "tickets"))
+        self.assertEqual(items(node, "Scan", TableName="tickets", IndexName="composite"), [item])
 
 
 if __name__ == "__main__":

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <utility>
+#include <vector>
 
 namespace ouro::consistency {
 namespace {
@@ -18,6 +20,7 @@ class TableIndexWorkload final : public Workload {
     for (const Json& attribute : index_attributes())
       definition["AttributeDefinitions"].push_back(attribute);
     definition["GlobalSecondaryIndexes"][0] = index_definition("global");
+    definition["GlobalSecondaryIndexes"][1] = index_definition("composite");
     definition["LocalSecondaryIndexes"][0] = index_definition("local");
     add_index_.request["AttributeDefinitions"] = index_attributes();
     add_index_.request["GlobalSecondaryIndexUpdates"][0]["Create"] = index_definition("later");
@@ -29,7 +32,7 @@ class TableIndexWorkload final : public Workload {
     if (client == 0 && !has_later_ && owner.items.size() > 2 && client_.random().one_in(3))
       return add_index(false);
     if (!owner.pending && client_.random().one_in(3))
-      return query(client, indexes.at(client_.random().below(has_later_ ? 3 : 2)));
+      return query(client, indexes.at(client_.random().below(has_later_ ? 4 : 3)));
     if (!owner.pending) plan_write(client, owner);
     return write(owner, false);
   }
@@ -47,16 +50,19 @@ class TableIndexWorkload final : public Workload {
 
  private:
   static constexpr const char* table = "ranked";
-  /// All sort by `r`, which some items lack. The partition key of the global ones is `o`, the
-  /// owner.
-  static constexpr std::array indexes{"global", "local", "later"};
+  /// All sort by `r`, which some items lack, and the composite one then by the table's sort key.
+  static constexpr std::array indexes{"global", "local", "composite", "later"};
 
   struct Owner {
     std::map<std::string, Json> items{};  // by key, with the effect of the pending write
     std::optional<SdkCall> pending{};
   };
 
-  static const char* partition_key(std::string_view index) { return index == "local" ? "p" : "o"; }
+  /// `o` is the owner, and `p` is the table's partition key.
+  static std::vector<std::string> partition_key(std::string_view index) {
+    if (index == "composite") return {"o", "p"};
+    return {index == "local" ? "p" : "o"};
+  }
 
   static Json index_attributes() {
     return {{{"AttributeName", "o"}, {"AttributeType", "N"}},
@@ -65,8 +71,12 @@ class TableIndexWorkload final : public Workload {
 
   static Json index_definition(const char* name) {
     Json index{{"IndexName", name}, {"Projection", {{"ProjectionType", "ALL"}}}};
-    index["KeySchema"] = {{{"AttributeName", partition_key(name)}, {"KeyType", "HASH"}},
-                          {{"AttributeName", "r"}, {"KeyType", "RANGE"}}};
+    const auto add = [&index](const std::string& attribute, const char* type) {
+      index["KeySchema"].push_back({{"AttributeName", attribute}, {"KeyType", type}});
+    };
+    for (const std::string& attribute : partition_key(name)) add(attribute, "HASH");
+    add("r", "RANGE");
+    if (std::string_view(name) == "composite") add("s", "RANGE");
     return index;
   }
 
@@ -75,14 +85,17 @@ class TableIndexWorkload final : public Workload {
     return item_key(std::to_string(client) + "-" + std::to_string(number / 3), number % 3);
   }
 
+  Json random_rank() {
+    return number_value(static_cast<std::int64_t>(client_.random().below(4)) - 2);
+  }
+
   void plan_write(unsigned client, Owner& owner) {
     const Json key = random_key(client);
     const std::uint64_t choice = client_.random().below(6);
     Json body{{"TableName", table}};
     Json& item = owner.items[key.dump()] = key;
     item["o"] = number_value(client);
-    if (choice > 1)
-      item["r"] = number_value(static_cast<std::int64_t>(client_.random().below(4)) - 2);
+    if (choice > 1) item["r"] = random_rank();
     if (choice == 0) {
       owner.items.erase(key.dump());
       owner.pending.emplace("DeleteItem", body).request["Key"] = key;
@@ -113,7 +126,7 @@ class TableIndexWorkload final : public Workload {
     co_await sdk_.send(describe);
     if (!sdk_.check(describe)) co_return false;
     has_later_ = is_active(describe.response) &&
-                 describe.response["Table"].at("GlobalSecondaryIndexes").size() == 2;
+                 describe.response["Table"].at("GlobalSecondaryIndexes").size() == 3;
     co_return true;
   }
 
@@ -124,22 +137,34 @@ class TableIndexWorkload final : public Workload {
   }
 
   Task<bool> query(unsigned client, std::string index) {
-    const std::string attribute = partition_key(index);
-    const Json partition = index == "local" ? random_key(client)["p"] : number_value(client);
+    Json wanted = random_key(client);
+    wanted["o"] = number_value(client);
+    wanted["r"] = random_rank();
+    std::vector<std::string> tested = partition_key(index);
+    if (index == "composite" && client_.random().one_in(2)) tested.emplace_back("r");
     const bool forward = client_.random().one_in(2);
     SdkCall call(
         "Query",
         {{"TableName", table}, {"IndexName", index}, {"Limit", 2}, {"ScanIndexForward", forward}});
-    call.request["KeyConditionExpression"] = attribute + " = :value";
-    call.request["ExpressionAttributeValues"][":value"] = partition;
+    std::string condition;
+    for (const std::string& attribute : tested) {
+      condition.append(condition.empty() ? "" : " AND ").append(attribute + " = :" + attribute);
+      call.request["ExpressionAttributeValues"][":" + attribute] = wanted[attribute];
+    }
+    call.request["KeyConditionExpression"] = condition;
     const std::optional<std::vector<Json>> read = co_await sdk_.read_all(call, false);
     if (!sdk_.check(call)) co_return false;
     std::vector<Json> written;
-    for (const auto& [key, item] : owners_.at(client).items)
-      if (item.contains("r") && item[attribute] == partition) written.push_back(item);
+    for (const auto& entry : owners_.at(client).items) {
+      const Json& item = entry.second;
+      const auto is_wanted = [&](const std::string& name) { return item[name] == wanted[name]; };
+      if (item.contains("r") && std::ranges::all_of(tested, is_wanted)) written.push_back(item);
+    }
     compare(*read, written, "a query of the " + index + " index is exact");
-    const auto rank = [forward](const Json& item) {
-      return number_of(item.at("r")) * (forward ? 1 : -1);
+    const auto rank = [forward, &index](const Json& item) {
+      const std::int64_t sign = forward ? 1 : -1;
+      return std::pair(number_of(item.at("r")) * sign,
+                       index == "composite" ? number_of(item.at("s")) * sign : 0);
     };
     client_.expect(std::ranges::is_sorted(*read, {}, rank), "an index returns items in order",
                    Json(*read).dump());

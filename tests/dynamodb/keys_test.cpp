@@ -6,6 +6,8 @@
 
 #include <algorithm>
 #include <array>
+#include <cstddef>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -16,7 +18,7 @@ using namespace literals;
 
 using cluster::KeyType;
 
-KeySchema sorted_by(KeyType type) { return {{"p"}, KeyAttribute{"s", type}}; }
+KeySchema sorted_by(KeyType type) { return {{{"p"}, {"s", type}}}; }
 
 TEST_CASE("the format of keys is fixed") {
   const auto key = [](KeyType type, const char* item) {
@@ -101,9 +103,9 @@ TEST_CASE("keys and positions sort like their values, and a span has exactly the
   for (const std::uint64_t seed : Seeds(1000, 300)) {
     SeededRandom random(seed);
     const KeySchema schema = sorted_by(static_cast<KeyType>("SNB"[seed % 3]));
-    const Condition condition = random_key_condition(type_of(*schema.sort), random);
+    const Condition condition = random_key_condition(type_of(schema.sort().front()), random);
     const KeyCondition selected = *key_condition_of(condition, schema);
-    const Item bound{{"p", selected.partition}, {"s", selected.operand}};
+    const Item bound{{"p", selected.partition.front()}, {"s", selected.operand}};
     for (int round = 0; round < 30; ++round) {
       const Value sort =
           round == 0 ? selected.operand : random_scalar(selected.operand.type, random);
@@ -122,6 +124,134 @@ TEST_CASE("keys and positions sort like their values, and a span has exactly the
     }
   }
   CHECK(matched > 0);
+}
+
+/// The partition key is `h` and `i`, and the sort key is `a`, `b` and `c`.
+KeySchema composite_schema() { return {{{"h"}, {"i"}, {"a"}, {"b"}, {"c"}}, 2}; }
+
+TEST_CASE("the format of terms is fixed") {
+  using namespace std::string_literals;
+  const Item item = item_of(R"({"p":"ann","h":"a","i":"nn","s":"x\u0000","n":12.5})");
+  const KeyAttribute number{"n", KeyType::number};
+  CHECK(index_term({{{"p"}}}, item) == "482c8948:3:ann/\0\1"s);
+  CHECK(index_term({{{"p"}, {"s"}}}, item) == "482c8948:3:ann/x\0\xff\0\1"s);
+  CHECK(index_term({{{"h"}, {"i"}}, 2}, item) == "482c8948:1:a/2:nn/\0\1"s);
+  CHECK(index_term({{{"h"}, {"i"}, number, {"s"}}, 2}, item) ==
+        "482c8948:1:a/2:nn/383125\0\1x\0\xff\0\1"s);
+}
+
+TEST_CASE("a composite key is tested from left to right") {
+  const std::vector<std::array<std::string, 2>> cases = {
+      {"h = :0 AND i = :0", "ok"},
+      {"b > :0 AND i = :0 AND a = :0 AND h = :0", "ok"},
+      {"h = :0", "HASH key attributes i must"},
+      {"h > :0 AND a = :0", "HASH key attributes h, i must"},
+      {"h = :0 AND i = :0 AND c = :0", "RANGE key attributes a, b must"},
+      {"h = :0 AND i = :0 AND a > :0 AND b = :0", "RANGE key attributes a must"},
+      {"h = :0 AND i = :0 AND x = :0", "missed key schema element: a"},
+      {"h = :0 AND i = :0 AND a > :0 AND x = :0", "not supported"},
+      {"h = :0 AND i = :0 AND a = :0 AND b = :0 AND c = :0 AND x = :0", "not supported"}};
+  for (const auto& [text, reason] : cases) {
+    const Condition condition = *expression("Condition", text, "\"a\"")->condition;
+    CHECK(part_of(message_of(key_condition_of(condition, composite_schema())), reason) == reason);
+  }
+}
+
+TEST_CASE("the attributes of a composite key share its size limit") {
+  const auto accepted = [](std::size_t in_partition_key, std::size_t in_sort_key) {
+    const Item item =
+        item_of(R"({"h":"1","a":"1","b":"1","i":")" + std::string(in_partition_key, 'x') +
+                R"(","c":")" + std::string(in_sort_key, 'x') + "\"}");
+    std::string values = "\"1\"";
+    for (const char* attribute : {"i", "c"}) append_stored(values += ',', *find(item, attribute));
+    const auto query =
+        expression("Condition", "h = :0 AND i = :1 AND a = :0 AND b = :0 AND c < :2", values);
+    const bool written = check_index_key("i", composite_schema(), item).has_value();
+    CHECK(key_condition_of(*query->condition, composite_schema()).has_value() == written);
+    return written;
+  };
+  CHECK(accepted(2047, 1022));
+  CHECK(!accepted(2048, 1));
+  CHECK(!accepted(1, 1023));
+}
+
+/// One to four attributes in the partition key and up to four in the sort key, from `k0` on.
+KeySchema random_schema(Random& random) {
+  KeySchema schema{.partition_count = 1 + random.below(4)};
+  for (std::uint64_t left = schema.partition_count + random.below(5); left > 0; --left)
+    schema.attributes.push_back({std::string("k").append(std::to_string(schema.attributes.size())),
+                                 static_cast<KeyType>("SNB"[random.below(3)])});
+  return schema;
+}
+
+/// `item` with other values for a few attributes of the schema, and for those that it lacks.
+Item varied(Item item, const KeySchema& schema, Random& random) {
+  for (const KeyAttribute& attribute : schema.attributes)
+    if (find(item, attribute.name) == nullptr || random.one_in(4))
+      assign(item, attribute.name, random_scalar(type_of(attribute), random));
+  return item;
+}
+
+/// Compares some first attributes with those of `pivot`.
+Condition random_composite_condition(const KeySchema& schema, const Item& pivot, Random& random) {
+  const std::size_t count = schema.partition_count + random.below(schema.sort().size() + 1);
+  std::string text, values;
+  for (std::size_t at = 0; at < count; ++at) {
+    const std::string& attribute = schema.attributes[at].name;
+    const std::string constant = std::string(":").append(std::to_string(at));
+    const Value& value = *find(pivot, attribute);
+    std::vector bounds{value};
+    std::vector tests{attribute + " = " + constant};
+    if (at + 1 == count && at >= schema.partition_count) {
+      for (const char* op : {" < ", " <= ", " > ", " >= "})
+        tests.push_back(attribute + op + constant);
+      tests.push_back(attribute + " BETWEEN " + constant + " AND :" + std::to_string(count));
+      if (value.type != Type::number)
+        tests.push_back("begins_with(" + attribute + ", " + constant + ")");
+    }
+    const std::string& test = tests[random.below(tests.size())];
+    if (test.find("BETWEEN") != std::string::npos)
+      bounds.push_back(random_scalar(value.type, random));
+    std::ranges::sort(bounds, precedes);
+    for (const Value& bound : bounds) append_stored(values += values.empty() ? "" : ",", bound);
+    text = text.empty() ? test : random.one_in(2) ? text + " AND " + test : test + " AND " + text;
+  }
+  return *expression("Condition", text, values)->condition;
+}
+
+TEST_CASE("a span of a composite index has the matching items, in the order of their attributes") {
+  std::size_t ordered = 0;
+  for (const std::uint64_t seed : Seeds(2000, 300)) {
+    CAPTURE(seed);
+    SeededRandom random(seed);
+    const KeySchema schema = random_schema(random);
+    const Item pivot = varied({}, schema, random);
+    const Condition condition = random_composite_condition(schema, pivot, random);
+    const Result<KeyCondition> planned = key_condition_of(condition, schema);
+    REQUIRE(message_of(planned) == "ok");
+    const KeySpan span = index_span(*planned);
+    std::map<std::string, Item> selected;
+    for (int round = 0; round < 40; ++round) {
+      Item item = varied(pivot, schema, random);
+      CAPTURE(to_stored(item));
+      const std::string term = index_term(schema, item).value();
+      const std::string position = term + random_scalar(Type::binary, random).bytes;
+      REQUIRE((decode_term(schema, term) == item));
+      REQUIRE(!decode_term(schema, term.substr(0, random.below(term.size()))));
+      REQUIRE(span.contains(position) == matches(condition, item));
+      if (span.contains(position)) selected[position] = item;
+      item.erase(item.begin() + static_cast<std::ptrdiff_t>(random.below(item.size())));
+      REQUIRE(!index_term(schema, item));
+    }
+    // An item has its attributes in name order, which is the schema's.
+    const auto is_before = [](const auto& left, const auto& right) {
+      return std::ranges::lexicographical_compare(left.second, right.second, precedes,
+                                                  &Attribute::value, &Attribute::value);
+    };
+    REQUIRE(std::is_sorted(selected.begin(), selected.end(), is_before));
+    ordered += selected.size();
+  }
+  CHECK(ordered > 0);
 }
 
 TEST_CASE("the segments of a scan divide a table without gaps") {

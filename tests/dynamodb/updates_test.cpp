@@ -69,7 +69,7 @@ TEST_CASE("invalid updates are rejected with their reason") {
 }
 
 TEST_CASE("an update may read the key attributes, but change neither") {
-  const KeySchema schema{{"p"}, KeyAttribute{"s"}};
+  const KeySchema schema{{{"p"}, {"s"}}};
   CHECK(!check_update(*expression("Update", "REMOVE a, p.x")->update, schema));
   CHECK(!check_update(*expression("Update", "SET s = a")->update, schema));
   CHECK(check_update(*expression("Update", "SET a.p = p, a.s = s")->update, schema));

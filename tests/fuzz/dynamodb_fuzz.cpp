@@ -35,7 +35,7 @@ void check_item(const Item& item) {
 void try_condition(const Condition& condition, const Item& item) {
   check(matches(decode_condition(encode_condition(condition)).value(), item) ==
         matches(condition, item));
-  const KeySchema schema{{"p"}, KeyAttribute{"n", cluster::KeyType::number}};
+  const KeySchema schema{{{"p"}, {"n", cluster::KeyType::number}}};
   const Result<KeyCondition> selected = key_condition_of(condition, schema);
   const Result<std::string> key = key_of_item("t", schema, item);
   if (is_accepted(selected) && is_accepted(key))

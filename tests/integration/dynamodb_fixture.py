@@ -48,6 +48,12 @@ def index(name, *keys, projection="ALL"):
     return {"IndexName": name, "KeySchema": key_schema(*keys), "Projection": {"ProjectionType": projection}}
 
 
+def composite_index(name, partition, sort, projection="ALL"):
+    elements = [{"AttributeName": each, "KeyType": role}
+                for names, role in ((partition, "HASH"), (sort, "RANGE")) for each in names]
+    return {**index(name, projection=projection), "KeySchema": elements}
+
+
 def create_table(resource, name, keys, index_keys=None, **more):
     """An active table. `keys` and `index_keys` map attributes to their types."""
     types = {**keys, **(index_keys or {})}

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """The life of DynamoDB tables: creation, changes, indexes, deletion, backups and the native API."""
 import concurrent.futures
+import itertools
 import json
 import tempfile
 import urllib.parse
 
 import cluster
 from cluster import run_ouro, wait_until
-from dynamodb_fixture import DynamoDBTest, create_table, index, items, key_schema
+from dynamodb_fixture import DynamoDBTest, composite_index, create_table, index, items, key_schema
 
 INVALID = "ValidationException"
 MISSING = "ResourceNotFoundException"
@@ -40,6 +41,33 @@ class TableTest(DynamoDBTest):
         table.update(AttributeDefinitions=attributes(color="S"),
                      GlobalSecondaryIndexUpdates=[{"Create": index("colors", "color")}])
         wait_until(lambda: self.describe(table)["GlobalSecondaryIndexes"][0]["IndexStatus"] == "ACTIVE", 30, "built")
+
+    def ticket_table(self):
+        """Returns the table, and its items in the order of its indexes: `first`, and the keys-only `later`."""
+        types = {"tenant": "S", "area": "S", "phase": "S", "due": "N"}
+        keys = ("tenant", "area"), ("phase", "due")
+        table = self.table(index_keys=types, GlobalSecondaryIndexes=[composite_index("first", *keys)])
+        rows = itertools.product(("a", "ab"), ("bc", "c"), ("open", "opened"), (-1, 2, 9, 10))
+        tickets = [{"id": str(99 - number), **dict(zip(types, row))} for number, row in enumerate(rows)]
+        with table.batch_writer() as batch:
+            for ticket in (*tickets, {"id": "sparse", "tenant": "a", "area": "bc", "phase": "open"}):
+                batch.put_item(Item=ticket)
+        table.update(GlobalSecondaryIndexUpdates=[{"Create": composite_index("later", *keys, "KEYS_ONLY")}])
+        wait_until(lambda: "CREATING" not in str(self.describe(table)), 30, "built")
+        return table, tickets
+
+    def assert_tickets(self, table, tickets):
+        cases = (("", {}, tickets[:8]), (" AND phase = :p", {":p": "open"}, tickets[:4]),
+                 (" AND phase > :p", {":p": "open"}, tickets[4:8]),
+                 (" AND begins_with(phase, :p)", {":p": "open"}, tickets[:8]),
+                 (" AND phase = :p AND due BETWEEN :l AND :h", {":p": "open", ":l": 2, ":h": 10}, tickets[1:4]))
+        for name in ("first", "later"):
+            self.assertEqual(ids(table, IndexName=name, Limit=7), sorted(ticket["id"] for ticket in tickets))
+            for (condition, values, expected), step in itertools.product(cases, (1, -1)):
+                found = items(table.query, IndexName=name, Limit=3, ScanIndexForward=step == 1,
+                              KeyConditionExpression="tenant = :t AND area = :a" + condition,
+                              ExpressionAttributeValues={":t": "a", ":a": "bc", **values})
+                self.assertEqual(found, expected[::step], (name, condition))
 
     def delete(self, table):
         self.assertEqual(table.delete()["TableDescription"]["TableStatus"], "DELETING")
@@ -122,6 +150,38 @@ class Tables(TableTest):
         self.assert_error(INVALID, table.scan, IndexName="colors")
         table.put_item(Item={"id": "0000", "color": 1})
 
+    def test_an_index_with_composite_keys_is_described_and_queried_in_order(self):
+        table, tickets = self.ticket_table()
+        self.assert_tickets(table, tickets)
+        self.assertEqual([(each["AttributeName"], each["KeyType"])
+                          for each in self.describe(table)["GlobalSecondaryIndexes"][1]["KeySchema"]],
+                         [("tenant", "HASH"), ("area", "HASH"), ("phase", "RANGE"), ("due", "RANGE")])
+        listed = next(each for each in self.cluster.nodes[1].ask("GET", "/v1/tables/dynamodb").json()["tables"]
+                      if each["name"] == table.name)["indexes"][0]
+        self.assertEqual([[each["name"] for each in listed[field]] for field in ("partition_keys", "sort_keys")],
+                         [["tenant", "area"], ["phase", "due"]])
+        self.assert_error(INVALID, table.put_item, Item={"id": "unfit", "due": "text"})
+        query = {"IndexName": "first", "KeyConditionExpression": "tenant = :t AND area = :t",
+                 "ExpressionAttributeValues": {":t": "a"}}
+        self.assert_error(INVALID, table.query, **query, FilterExpression="attribute_exists(due)")
+        self.assert_error(INVALID, table.query, **query,
+                          ExclusiveStartKey={"id": "1", "tenant": "a", "area": "a", "phase": "open"})
+
+    def test_invalid_composite_keys_are_rejected(self):
+        def message(names, **more):
+            types = attributes(id="S", **dict.fromkeys(names, "S"))
+            return self.send("CreateTable", definition("invalid", AttributeDefinitions=types, **more)).json()["message"]
+
+        interleaved = {**index("wrong"), "KeySchema": key_schema("a", "b") + key_schema("c")}
+        for wrong, reason in ((composite_index("wrong", "abcde", ""), "number of HASH"),
+                              (composite_index("wrong", "a", "bcdef"), "number of RANGE"),
+                              (composite_index("wrong", "ab", "ca"), "same name"),
+                              (composite_index("wrong", "", "ab"), "first KeySchemaElement"),
+                              (interleaved, "must precede")):
+            self.assertIn(reason, message("abcdef", GlobalSecondaryIndexes=[wrong]))
+        self.assertIn("equal to 2", message("ab", LocalSecondaryIndexes=[composite_index("wrong", ["id"], "ab")]))
+        self.assertIn("second KeySchemaElement", message("a", KeySchema=key_schema("id") + key_schema("a")))
+
     def test_sizes_follow_the_items_and_a_deletion_spares_other_tables(self):
         table, neighbor = self.table(), self.table(suffix="0")
         self.add_color_index(table)
@@ -201,6 +261,15 @@ class Backups(TableTest):
         self.assertEqual(self.cluster.nodes[0].ask("DELETE", "/v1/buckets/dynamodb").status, 204)
         self.backup("restore", "--table", "other")
         self.assertEqual(self.client.list_tables()["TableNames"], ["other"])
+
+    def test_a_restore_brings_back_indexes_with_composite_keys(self):
+        self.destination = self.enterContext(tempfile.TemporaryDirectory())
+        table, tickets = self.ticket_table()
+        self.backup("create")
+        self.delete(table)
+        self.backup("restore", "--table", table.name)
+        self.assert_tickets(table, tickets)
+        self.delete(table)
 
     def protect(self, name, enabled):
         response = self.send("UpdateTable", {"TableName": name, "DeletionProtectionEnabled": enabled})

@@ -400,9 +400,10 @@ TEST_CASE("DynamoDB tables stay exact under faults, growth and an SDK's retries"
             {10,
              {"a retried increment counts once", "a retried transfer counts once",
               "a repeated token succeeds", "a query of the later index is exact",
-              "a query of the local index is exact", "an index equals its table",
-              "a recreated table has no old items", "a recreated table keeps its items",
-              "a stream has each change once", "each old image equals the previous new one"}});
+              "a query of the local index is exact", "a query of the composite index is exact",
+              "an index equals its table", "a recreated table has no old items",
+              "a recreated table keeps its items", "a stream has each change once",
+              "each old image equals the previous new one"}});
 }
 
 TEST_CASE("strong buckets keep every guarantee through topology changes",

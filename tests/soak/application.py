@@ -136,6 +136,11 @@ class Application:
     def check(self, contents, read):
         return self.ledger.check(contents, read)
 
+    def parts(self, cluster, backup):
+        """The ways to read all keys, each with its name."""
+        # While the application writes, a key can move between the groups that are queried in turn.
+        return [("keys", self.contents)] + [("index", self.indexed_contents)] * (self.indexed and not cluster.round)
+
     def verify(self, cluster, region, backup=None):
         """Checks all keys against the ledger, and the index too. In a restored cluster, `backup` is its Call."""
         def compare(what, read_all):
@@ -144,9 +149,7 @@ class Application:
             read = Read(backup.began, backup.ended, time.monotonic()) if backup else Read(began, time.monotonic())
             cluster.report.check(what, self.check(contents, read))
 
-        # While the application writes, a key can move between the groups that are queried in turn.
-        parts = [("keys", self.contents)] + [("index", self.indexed_contents)] * (self.indexed and not cluster.round)
-        for part, read_all in parts:
+        for part, read_all in self.parts(cluster, backup):
             what = f"the {part} of {self.name} " + (f"restored to {backup.what}" if backup else f"in {region}")
             cluster.report.guard(what, lambda: compare(what, read_all))
 

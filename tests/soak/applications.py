@@ -8,7 +8,7 @@ import time
 from typing import Any
 
 import checks
-from application import Application, digest, json_digest
+from application import GROUPS, Application, digest, json_digest
 from deployment import Deployment
 from harness import Node, dynamodb, ouro
 from ledger import Counters
@@ -207,6 +207,7 @@ class Orders(Application):
     history = HISTORY
     indexed = uses_aws_keys = restorable = True
     item_bytes_max = 16 << 10
+    composite_since = None  # when the index with composite keys became active
 
     def aws_keys(self, cluster):
         if self.name not in cluster.credentials:
@@ -238,6 +239,22 @@ class Orders(Application):
             self.table.update(StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"})
         self.table.wait_until_exists(WaiterConfig={"Delay": 1})
 
+    def add_composite_index(self):
+        def is_active():
+            self.table.reload()
+            states = {each["IndexName"]: each["IndexStatus"] for each in self.table.global_secondary_indexes}
+            if "composite" not in states:
+                index = dynamodb.composite_index("composite", ("group", "area"), ("phase", "id"))
+                types = [{"AttributeName": name, "AttributeType": "S"} for name in ("area", "phase")]
+                self.table.update(AttributeDefinitions=types, GlobalSecondaryIndexUpdates=[{"Create": index}])
+            return states.get("composite") == "ACTIVE"
+
+        self.cluster.wait("the composite index is built", lambda: ["it is not active"] * (not self.send(is_active)))
+        self.composite_since = time.monotonic()
+
+    def document(self, largest):
+        return {**super().document(largest), "area": self.rng.choice("ab"), "phase": self.rng.choice("abc")}
+
     @staticmethod
     def send(operation, *arguments, **request):
         try:
@@ -264,6 +281,18 @@ class Orders(Application):
 
     def indexed_contents(self, cluster, region):
         return self.contents(cluster, region, IndexName="by-group")
+
+    def composite_contents(self, cluster, region):
+        query = functools.partial(dynamodb.items, self.connect(cluster).Table(self.name).query, IndexName="composite",
+                                  KeyConditionExpression="#g = :g AND area = :a",
+                                  ExpressionAttributeNames={"#g": "group"})
+        return {item["id"]: [json_digest(item)] for group in range(GROUPS) for area in "ab"
+                for item in self.send(query, ExpressionAttributeValues={":g": f"g{group}", ":a": area})}
+
+    def parts(self, cluster, backup):
+        exists = self.composite_since is not None and (not backup or backup.began > self.composite_since)
+        composite = [("composite index", self.composite_contents)] * (exists and not cluster.round)
+        return super().parts(cluster, backup) + composite
 
 
 class Reports(Orders):

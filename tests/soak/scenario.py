@@ -49,6 +49,9 @@ class Scenario:
         if self.options.upgrade_from:
             with following(cluster, mirrors), cluster.repeating(*self.workloads(), self.backup_job()):
                 self.upgrade()
+        for each in self.applications:
+            if each.name == "orders":
+                each.add_composite_index()  # after the upgrade, which raises the feature level
         paused = self.new_mirrors()
         for mirror in paused:
             mirror.catch_up("completes its first copy")

@@ -49,7 +49,7 @@ struct StreamBucket : HistoryBucket {
     return got<StreamPage>(start(shard, StreamCall{id, depth, {}, 100}));
   }
 
-  cluster::TableDefinition table{.name = "orders", .id = 1, .key = {{"id"}}};
+  cluster::TableDefinition table{.name = "orders", .id = 1, .key = {{{"id"}}}};
   cluster::TableSet set;
 };
 

@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 using cluster::TableDefinition;
 
 TableDefinition orders(std::uint64_t id, std::uint64_t ttl_index = 0) {
-  TableDefinition table{.name = "orders", .id = id, .key = {{"id"}}};
+  TableDefinition table{.name = "orders", .id = id, .key = {{{"id"}}}};
   if (ttl_index != 0) table.ttl = {"until", ttl_index};
   return table;
 }

@@ -8,11 +8,16 @@ import { Value } from '../src/views/Value';
 
 it('tables link to their items, and list their indexes and attributes as text', async () => {
   const partition_key = { name: '<b>id', type: 'S' };
-  const indexes = [{ name: 'by_day', state: 'creating', local: false, partition_key, sort_key: { name: 'day', type: 'N' } }];
+  const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((name) => ({ name, type: 'S' }));
+  const indexes = [
+    { name: 'by_day', state: 'creating', local: false, partition_key, sort_key: { name: 'day', type: 'N' } },
+    { name: 'queue', state: 'active', local: false, partition_key: a, sort_key: c, partition_keys: [a, b], sort_keys: [c, d] },
+  ];
   answerWith(async () => Response.json({ tables: [{ name: 'orders', state: 'active', partition_key, items: 12, bytes: 900, ttl_attribute: 'until', indexes }] }));
   const root = document.createElement('div');
   render(<Tables bucket="shop" />, root);
   await vi.waitFor(() => expect(root.textContent).toMatch(/orders.*active<b>id \(S\)12.*until.*orders\/by_day.*creating.*day \(N\).*global/), 4000);
+  expect(root.textContent).toContain('a (S) + b (S), c (S) + d (S)');
   expect(decodeURIComponent(root.querySelector('a')!.href)).toContain('table=orders');
   render(null, root);
 });

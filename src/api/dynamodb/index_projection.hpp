@@ -25,10 +25,8 @@ inline std::vector<std::string> projected_attributes(const cluster::TableDefinit
                                                      const cluster::TableIndex& index) {
   if (index.projection == cluster::ProjectionType::all) return {};
   std::vector<std::string> names = index.included;
-  for (const cluster::KeySchema* const key : {&table.key, &index.key}) {
-    names.push_back(key->partition.name);
-    if (key->sort) names.push_back(key->sort->name);
-  }
+  for (const cluster::KeySchema* const key : {&table.key, &index.key})
+    for (const cluster::KeyAttribute& attribute : key->attributes) names.push_back(attribute.name);
   return names;
 }
 

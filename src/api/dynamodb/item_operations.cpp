@@ -139,7 +139,7 @@ Task<void> measure_collections(const Context& context, ItemRequest& request) {
   for (ItemAction& action : request.actions) {
     if (!reports_collection(request, action)) continue;
     const dynamodb::Value& partition =
-        *dynamodb::find(action.item, action.table->key.partition.name);
+        *dynamodb::find(action.item, action.table->key.partition().front().name);
     const strong::List list{.prefix = dynamodb::partition_prefix(action.table_name, partition),
                             .limit = measured_items_max};
     if (sizes.try_emplace(list.prefix).second) {

@@ -177,7 +177,8 @@ class ItemResponse {
 
   static std::string collection_json(const ItemAction& action) {
     dynamodb::Item key;
-    dynamodb::copy_key_attributes({action.table->key.partition}, action.item, key);
+    const dynamodb::KeySchema partition{.attributes = {action.table->key.partition().front()}};
+    dynamodb::copy_key_attributes(partition, action.item, key);
     std::string json = "{";
     dynamodb::append_wire(begin_member(json, "ItemCollectionKey"), key);
     if (action.collection_bytes) {

@@ -127,7 +127,7 @@ std::optional<ApiError> plan_span(const PageRequest& request, PagePlan& plan) {
   plan.span = indexed ? dynamodb::index_span(*condition)
                       : dynamodb::table_span(request.table_name, *condition);
   if (!indexed || plan.index->local)
-    plan.key_prefix = dynamodb::partition_prefix(request.table_name, condition->partition);
+    plan.key_prefix = dynamodb::partition_prefix(request.table_name, condition->partition.front());
   return std::nullopt;
 }
 

@@ -192,6 +192,8 @@ class RestoreRun {
       const Status typed = check_bucket_type(manifest_.buckets[i].info, state, info_,
                                              options_.prefix.empty() && options_.rename.empty());
       if (!typed) return typed.error();
+      const Status supported = check_table_levels(manifest_.buckets[i].info, options_, info_);
+      if (!supported) return supported.error();
       const Status placed =
           is_kept(state) ? Status() : check_regions(manifest_.buckets[i].info, info_);
       if (!placed) return placed.error();

@@ -3,6 +3,7 @@
 #include "backup/http_cluster.hpp"
 #include "backup/log/follow.hpp"
 #include "backup/operations/restore_missing.hpp"
+#include "base/base64.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cli/backup/backup_report.hpp"
@@ -171,6 +172,14 @@ std::optional<WallTime> parse_restore_time(const std::string& text) {
   return parse_rfc3339(text);
 }
 
+/// RestoreOptions::check_table. A definition of a later release is left for the cluster to judge.
+Status check_saved_table(const backup::SavedTable& saved, std::uint32_t level) {
+  const Result<std::string> bytes = decode_base64(saved.definition, Base64::standard);
+  if (!bytes) return {};
+  const auto table = ouro::cluster::decode_table(*bytes);
+  return table ? ouro::cluster::check_table_level(*table, level) : Status();
+}
+
 int run_backup_restore(BackupArguments& arguments) {
   backup::RestoreOptions& options = arguments.restore;
   if (const auto wrong = kv::check_name({options.rename, "key"}); wrong && !options.rename.empty())
@@ -182,6 +191,7 @@ int run_backup_restore(BackupArguments& arguments) {
   const auto cluster = backup_cluster(arguments.reach);
   if (!cluster) return tell_cluster_error(cluster.error());
   options.workers = arguments.workers;
+  options.check_table = check_saved_table;
   options.destination = recorded_destination(arguments.destination.destination);
   kv::append_escaped(options.escaped_prefix, options.prefix);
   return run_on_destination(

@@ -36,10 +36,10 @@ Result<std::string> manifest_md5(const InputObject& object) {
 
 /// `owner` is the table or one of its indexes.
 cluster::KeySchema described_schema(const nlohmann::json& table, const nlohmann::json& owner) {
-  cluster::KeySchema schema;
+  cluster::KeySchema schema{.partition_count = 0};
   for (const nlohmann::json& element : owner.at("KeySchema")) {
-    cluster::KeyAttribute& key =
-        element.at("KeyType") == "HASH" ? schema.partition : schema.sort.emplace();
+    if (element.at("KeyType") == "HASH") ++schema.partition_count;
+    cluster::KeyAttribute& key = schema.attributes.emplace_back();
     key.name = element.at("AttributeName").get<std::string>();
     for (const nlohmann::json& attribute : table.at("AttributeDefinitions")) {
       if (attribute.at("AttributeName") != element.at("AttributeName")) continue;

@@ -75,13 +75,6 @@ constexpr std::array<Kind, std::variant_size_v<CommandVariant>> kinds = {
      {"report_encryption", Feature::encryption_reports},
      {"record_trigger", Feature::trigger_reports}}};
 
-bool uses_table_streams(const CommandBody& body) {
-  const auto* const set = std::get_if<SetTable>(&body);
-  if (set == nullptr) return false;
-  const Result<TableDefinition> table = decode_table(set->definition);
-  return table && table->has_stream_or_protection();
-}
-
 bool uses_regions(const CommandBody& body) {
   if (const auto* const join = std::get_if<Join>(&body))
     return !join->region.empty() || join->seat.region != RegionId{};
@@ -181,7 +174,8 @@ Status check_level(const Command& command, std::uint32_t level) {
   const auto* const step = std::get_if<AutoStep>(&command.body);
   if (step != nullptr && !step->down.empty()) needed = Feature::absent_replicas;
   if (basis_in(command.body) != 0) needed = Feature::property_patches;
-  if (uses_table_streams(command.body)) needed = Feature::table_streams;
+  if (const auto* const set = std::get_if<SetTable>(&command.body))
+    if (const auto table = decode_table(set->definition)) needed = table->needed_feature();
   const auto* const trigger = std::get_if<RecordTrigger>(&command.body);
   if (trigger != nullptr && trigger->report.dead_letters != 0)
     needed = Feature::dead_letter_reports;

@@ -1,5 +1,6 @@
 #include "cluster/state/tables.hpp"
 
+#include "base/check.hpp"
 #include "base/fields.hpp"
 #include "cluster/state/strong_bucket.hpp"
 
@@ -13,7 +14,19 @@ constexpr bool is_known(KeyType type) {
 }
 
 void fields(auto& io, KeyAttribute& v) { io(v.name, v.type); }
-void fields(auto& io, KeySchema& v) { io(v.partition, v.sort); }
+void fields(auto& io, KeySchema& v) {
+  // One number holds both counts. Unless the key is composite, it is the 0 or 1 of an optional.
+  constexpr std::size_t radix = 8;
+  if (io.decoding) v.attributes.resize(1);
+  check(!v.attributes.empty());
+  std::size_t counts = (v.partition_count - 1) * radix + v.sort().size();
+  io(v.attributes.front(), at_most(counts, TableLimits::key_attributes * radix));
+  if (io.decoding) {
+    v.partition_count = counts / radix + 1;
+    v.attributes.resize(v.partition_count + counts % radix);
+  }
+  for (KeyAttribute& attribute : std::span(v.attributes).subspan(1)) io(attribute);
+}
 void fields(auto& io, Capacity& v) { io(v.read, v.write); }
 void fields(auto& io, Throughput& v) { io(v.provisioned, v.on_demand, v.warm); }
 void fields(auto& io, TableIndex& v) {
@@ -48,20 +61,23 @@ bool is_attribute_name(std::string_view name) {
 using AttributeTypes = std::map<std::string_view, KeyType>;
 
 /// `types` collects the attributes, each of which must have one type in all keys.
-bool is_key_schema(const KeySchema& key, AttributeTypes& types) {
-  const auto is_valid = [&types](const KeyAttribute& attribute) {
+bool is_key_schema(const KeySchema& key, bool global, AttributeTypes& types) {
+  const auto is_valid = [&](const KeyAttribute& attribute) {
     return is_attribute_name(attribute.name) &&
+           std::ranges::count(key.attributes, attribute.name, &KeyAttribute::name) == 1 &&
            types.try_emplace(attribute.name, attribute.type).first->second == attribute.type;
   };
-  return is_valid(key.partition) &&
-         (!key.sort || (is_valid(*key.sort) && key.sort->name != key.partition.name));
+  const std::size_t limit = global ? TableLimits::key_attributes : 1;
+  return key.partition_count >= 1 &&
+         key.partition_count <= std::min(limit, key.attributes.size()) &&
+         key.sort().size() <= limit && std::ranges::all_of(key.attributes, is_valid);
 }
 
 /// Empty if there is none.
 std::string problem_with_table(const TableDefinition& table) {
   AttributeTypes types;
   std::set<std::uint64_t> ids{0};
-  if (!ids.insert(table.id).second || !is_key_schema(table.key, types))
+  if (!ids.insert(table.id).second || !is_key_schema(table.key, false, types))
     return "a malformed id or key";
   if (table.ttl && (!ids.insert(table.ttl->id).second || !is_attribute_name(table.ttl->attribute)))
     return "a malformed TTL";
@@ -72,11 +88,11 @@ std::string problem_with_table(const TableDefinition& table) {
   std::size_t projected = 0;
   for (const TableIndex& index : table.indexes) {
     if (!is_table_name(index.name) || !names.insert(index.name).second ||
-        !ids.insert(index.id).second || !is_key_schema(index.key, types) ||
+        !ids.insert(index.id).second || !is_key_schema(index.key, !index.local, types) ||
         !std::ranges::all_of(index.included, is_attribute_name))
       return "a malformed index";
-    if (index.local &&
-        (index.key.partition != table.key.partition || !index.key.sort || !table.key.sort))
+    if (index.local && (index.key.attributes.front() != table.key.attributes.front() ||
+                        index.key.sort().empty() || table.key.sort().empty()))
       return "a local index that does not fit its key";
     local += index.local ? 1 : 0;
     projected += index.included.size();
@@ -98,6 +114,12 @@ std::string problem_with_table(const TableDefinition& table) {
 
 bool TableDefinition::has_stream_or_protection() const {
   return protection != TableProtection() || stream || latest_stream_ms != 0 || stream_pending;
+}
+
+Feature TableDefinition::needed_feature() const {
+  if (std::ranges::any_of(indexes, &KeySchema::is_composite, &TableIndex::key))
+    return Feature::composite_index_keys;
+  return has_stream_or_protection() ? Feature::table_streams : Feature::dynamodb;
 }
 
 const TableIndex* TableDefinition::index(std::string_view index_name) const {
@@ -141,6 +163,15 @@ Status check_table(const TableDefinition& table) {
   const std::string problem = problem_with_table(table);
   if (problem.empty()) return {};
   return Error{ErrorCode::invalid_argument, "table " + table.name + " has " + problem};
+}
+
+Status check_table_level(const TableDefinition& table, std::uint32_t level) {
+  const Feature needed = table.needed_feature();
+  if (needed == Feature::composite_index_keys)
+    return require(level, needed, "A global index with several attributes in a key");
+  if (needed == Feature::table_streams)
+    return require(level, needed, "A table with a stream, encryption or point-in-time recovery");
+  return require(level, needed, "A table");
 }
 
 std::string encode_table(const TableDefinition& table) { return encode_fields(table); }

@@ -1,6 +1,7 @@
 // The definitions of DynamoDB tables, as the metadata keeps them (docs/internals/tables.md).
 #pragma once
 
+#include "base/feature.hpp"
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 
@@ -11,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +25,8 @@ struct TableLimits {
   static constexpr std::size_t name_bytes = 255;    ///< Also of the attributes in a definition.
   static constexpr std::size_t global_indexes = 20;
   static constexpr std::size_t local_indexes = 5;
+  /// In the partition key of a global index, and in its sort key.
+  static constexpr std::size_t key_attributes = 4;
   static constexpr std::size_t projected_attributes = 100;  ///< Over all indexes of a table.
   static constexpr std::size_t tags = 50;
   static constexpr std::size_t definition_bytes = std::size_t{64} << 10;  ///< Encoded.
@@ -45,9 +49,19 @@ struct KeyAttribute {
   bool operator==(const KeyAttribute&) const = default;
 };
 
+/// The partition key and the optional sort key of a table or an index.
 struct KeySchema {
-  KeyAttribute partition{};
-  std::optional<KeyAttribute> sort{};
+  std::vector<KeyAttribute> attributes{};  ///< Those of the partition key come first.
+  std::size_t partition_count = 1;         ///< At least 1, and at most the number of attributes.
+
+  [[nodiscard]] std::span<const KeyAttribute> partition() const {
+    return std::span(attributes).first(partition_count);
+  }
+  [[nodiscard]] std::span<const KeyAttribute> sort() const {
+    return std::span(attributes).subspan(partition_count);
+  }
+  /// Whether one of the two keys has several attributes, which only a global index may have.
+  [[nodiscard]] bool is_composite() const { return partition_count > 1 || attributes.size() > 2; }
 
   bool operator==(const KeySchema&) const = default;
 };
@@ -151,6 +165,8 @@ struct TableDefinition {
 
   /// Whether it needs Feature::table_streams.
   [[nodiscard]] bool has_stream_or_protection() const;
+  /// The feature with the highest level among those that it needs.
+  [[nodiscard]] Feature needed_feature() const;
   /// Null if there is none.
   [[nodiscard]] const TableIndex* index(std::string_view index_name) const;
 
@@ -182,6 +198,9 @@ struct TableSet {
 
 /// Error invalid_argument unless the definition is consistent and within its limits.
 [[nodiscard]] Status check_table(const TableDefinition& table);
+
+/// The error of require() unless a cluster at this feature level may have the definition.
+[[nodiscard]] Status check_table_level(const TableDefinition& table, std::uint32_t level);
 
 /// Format: docs/formats.md, "Table definitions".
 [[nodiscard]] std::string encode_table(const TableDefinition& table);

@@ -12,6 +12,9 @@ export interface Keyed {
   state: 'creating' | 'active' | 'deleting';
   partition_key: KeyAttribute;
   sort_key?: KeyAttribute;
+  /** All attributes of the two keys, if one of them has several. */
+  partition_keys?: KeyAttribute[];
+  sort_keys?: KeyAttribute[];
   items?: number;
   bytes?: number;
 }

@@ -8,8 +8,10 @@ namespace ouro::api::ddb {
 
 inline Json key_schema_json(const cluster::KeySchema& key) {
   Json elements = Json::array();
-  elements.push_back(Json{{"AttributeName", key.partition.name}, {"KeyType", "HASH"}});
-  if (key.sort) elements.push_back(Json{{"AttributeName", key.sort->name}, {"KeyType", "RANGE"}});
+  for (const cluster::KeyAttribute& attribute : key.attributes) {
+    const char* const type = elements.size() < key.partition_count ? "HASH" : "RANGE";
+    elements.push_back(Json{{"AttributeName", attribute.name}, {"KeyType", type}});
+  }
   return elements;
 }
 

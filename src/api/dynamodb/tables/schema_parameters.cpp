@@ -18,17 +18,41 @@ std::string bracketed_names(const auto& named) {
 
 std::optional<ApiError> check_local_key(const cluster::TableDefinition& table,
                                         const cluster::TableIndex& index) {
-  if (!table.key.sort)
+  if (table.key.sort().empty())
     return invalid_parameter(
         "Table KeySchema does not have a range key, which is required when specifying a "
         "LocalSecondaryIndex");
-  if (!index.key.sort)
+  if (index.key.sort().empty())
     return invalid_parameter("Index KeySchema does not have a range key for index: " + index.name);
-  if (index.key.partition == table.key.partition) return std::nullopt;
+  const std::string& of_index = index.key.partition().front().name;
+  const std::string& of_table = table.key.partition().front().name;
+  if (of_index == of_table) return std::nullopt;
   return invalid_parameter(
       "Index KeySchema does not have the same leading hash key as table KeySchema for index: " +
-      index.name + ". index hash key: " + index.key.partition.name +
-      ", table hash key: " + table.key.partition.name);
+      index.name + ". index hash key: " + of_index + ", table hash key: " + of_table);
+}
+
+/// The number, order and names of the elements.
+std::optional<ApiError> check_key_elements(const std::vector<KeyElement>& key, bool global) {
+  if (!key.front().is_partition)
+    return invalid("Invalid KeySchema: The first KeySchemaElement is not a HASH key type");
+  if (!global && key.size() > 1 && key[1].is_partition)
+    return invalid("Invalid KeySchema: The second KeySchemaElement is not a RANGE key type");
+  if (!std::ranges::is_partitioned(key, &KeyElement::is_partition))
+    return invalid_parameter(
+        "All HASH key attributes must precede RANGE key attributes in the KeySchema");
+  for (const KeyElement& element : key) {
+    if (std::cmp_greater(std::ranges::count(key, element.is_partition, &KeyElement::is_partition),
+                         TableLimits::key_attributes))
+      return invalid_parameter(std::string("The KeySchema exceeds the maximum allowed number of ") +
+                               (element.is_partition ? "HASH" : "RANGE") + " key attributes");
+    if (std::ranges::count(key, element.name, &KeyElement::name) > 1)
+      return invalid(
+          key.size() == 2 && !key[1].is_partition
+              ? "Both the Hash Key and the Range Key element in the KeySchema have the same name"
+              : "The KeySchema contains multiple key attributes with the same name");
+  }
+  return std::nullopt;
 }
 
 std::optional<ApiError> check_index_projection(const IndexParameters& given) {
@@ -123,9 +147,10 @@ AttributeDefinitions read_attribute_definitions(Parameter list) {
   return attributes;
 }
 
-std::vector<KeyElement> read_key_elements(Parameter list) {
+std::vector<KeyElement> read_key_elements(Parameter list, bool global) {
   std::vector<KeyElement> key;
-  for (const Parameter& each : list.required().elements(1, 2)) {
+  for (const Parameter& each :
+       list.required().elements(1, global ? 2 * TableLimits::key_attributes : 2)) {
     each.allow({"AttributeName", "KeyType"});
     key.push_back({each["AttributeName"].required().text(1, TableLimits::name_bytes),
                    each["KeyType"].required().choice({"HASH", "RANGE"}) == "HASH"});
@@ -160,7 +185,7 @@ IndexParameters read_index_parameters(Parameter in, bool local) {
   IndexParameters given;
   given.index.name = in["IndexName"].required().resource_name();
   given.index.local = local;
-  given.key = read_key_elements(in["KeySchema"]);
+  given.key = read_key_elements(in["KeySchema"], !local);
   const Parameter projection = in["Projection"].required();
   projection.allow({"ProjectionType", "NonKeyAttributes"});
   given.projection = projection["ProjectionType"].choice({"ALL", "INCLUDE", "KEYS_ONLY"});
@@ -203,33 +228,27 @@ Tags read_tags(Parameter list) {
 }
 
 Expected<cluster::KeySchema> resolve_key(const std::vector<KeyElement>& key,
-                                         const AttributeDefinitions& attributes) {
+                                         const AttributeDefinitions& attributes, bool global) {
   if (key.size() > attributes.size())
     return invalid("Invalid KeySchema: Some index key attribute have no definition");
-  AttributeDefinitions found;
+  cluster::KeySchema schema{.partition_count = 0};
   for (const KeyElement& element : key) {
     const auto at = std::ranges::find(attributes, element.name, &cluster::KeyAttribute::name);
     if (at == attributes.end())
       return invalid_parameter(
           "Some index key attributes are not defined in AttributeDefinitions. Keys: " +
           bracketed_names(key) + ", AttributeDefinitions: " + bracketed_names(attributes));
-    found.push_back(*at);
+    schema.attributes.push_back(*at);
+    if (element.is_partition) ++schema.partition_count;
   }
-  if (!key.front().is_partition)
-    return invalid("Invalid KeySchema: The first KeySchemaElement is not a HASH key type");
-  if (key.size() == 1) return cluster::KeySchema{found[0]};
-  if (key[1].is_partition)
-    return invalid("Invalid KeySchema: The second KeySchemaElement is not a RANGE key type");
-  if (key[0].name == key[1].name)
-    return invalid(
-        "Both the Hash Key and the Range Key element in the KeySchema have the same name");
-  return cluster::KeySchema{found[0], found[1]};
+  if (auto error = check_key_elements(key, global)) return *std::move(error);
+  return schema;
 }
 
 std::optional<ApiError> add_index(cluster::TableDefinition& table, const IndexParameters& given,
                                   const AttributeDefinitions& attributes) {
   cluster::TableIndex index = given.index;
-  Expected<cluster::KeySchema> key = resolve_key(given.key, attributes);
+  Expected<cluster::KeySchema> key = resolve_key(given.key, attributes, !index.local);
   if (!key) return key.error();
   index.key = *std::move(key);
   if (index.local)
@@ -268,13 +287,9 @@ std::optional<ApiError> check_billing(const cluster::TableDefinition& table) {
 }
 
 AttributeDefinitions key_attributes_of(const cluster::TableDefinition& table) {
-  AttributeDefinitions all;
-  const auto add = [&all](const cluster::KeySchema& key) {
-    all.push_back(key.partition);
-    if (key.sort) all.push_back(*key.sort);
-  };
-  add(table.key);
-  for (const cluster::TableIndex& index : table.indexes) add(index.key);
+  AttributeDefinitions all = table.key.attributes;
+  for (const cluster::TableIndex& index : table.indexes)
+    all.insert(all.end(), index.key.attributes.begin(), index.key.attributes.end());
   std::ranges::stable_sort(all, {}, &cluster::KeyAttribute::name);
   all.erase(std::unique(all.begin(), all.end()), all.end());
   return all;

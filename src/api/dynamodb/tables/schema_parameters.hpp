@@ -60,7 +60,8 @@ struct TableSettings {
 };
 
 AttributeDefinitions read_attribute_definitions(Parameter list);
-std::vector<KeyElement> read_key_elements(Parameter list);
+/// `global`: of a global index, whose keys may be composite.
+std::vector<KeyElement> read_key_elements(Parameter list, bool global);
 /// `owner` is a table or an index.
 ThroughputChange read_throughput(Parameter owner);
 IndexParameters read_index_parameters(Parameter in, bool local);
@@ -69,7 +70,8 @@ TableSettings read_table_settings(Parameter in, Parameter::Names others);
 Tags read_tags(Parameter list);
 
 [[nodiscard]] Expected<cluster::KeySchema> resolve_key(const std::vector<KeyElement>& key,
-                                                       const AttributeDefinitions& attributes);
+                                                       const AttributeDefinitions& attributes,
+                                                       bool global);
 /// Adds the index, without an id.
 [[nodiscard]] std::optional<ApiError> add_index(cluster::TableDefinition& table,
                                                 const IndexParameters& given,

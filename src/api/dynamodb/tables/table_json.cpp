@@ -80,8 +80,14 @@ Json native_summary(const auto& keyed, const char* state, const strong::TableSur
   };
   Json summary{{"name", keyed.name},
                {"state", state},
-               {"partition_key", attribute_json(keyed.key.partition)}};
-  if (keyed.key.sort) summary["sort_key"] = attribute_json(*keyed.key.sort);
+               {"partition_key", attribute_json(keyed.key.partition().front())}};
+  if (!keyed.key.sort().empty()) summary["sort_key"] = attribute_json(keyed.key.sort().front());
+  if (keyed.key.is_composite()) {
+    for (const cluster::KeyAttribute& attribute : keyed.key.partition())
+      summary["partition_keys"].push_back(attribute_json(attribute));
+    for (const cluster::KeyAttribute& attribute : keyed.key.sort())
+      summary["sort_keys"].push_back(attribute_json(attribute));
+  }
   if (!sizes.measured) return summary;
   summary["items"] = sizes.of(keyed.id).contents.keys;
   summary["bytes"] = sizes.of(keyed.id).contents.bytes;

@@ -1,6 +1,5 @@
 #include "api/dynamodb/tables/table_protection.hpp"
 
-#include "base/feature.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 
@@ -11,9 +10,7 @@ namespace ouro::api::ddb {
 
 std::optional<ApiError> check_table_features(const cluster::TableDefinition& table,
                                              std::uint32_t level) {
-  if (!table.has_stream_or_protection()) return std::nullopt;
-  const Status able = require(level, Feature::table_streams,
-                              "A table with a stream, encryption or point-in-time recovery");
+  const Status able = cluster::check_table_level(table, level);
   if (able) return std::nullopt;
   return invalid(able.error().message);
 }

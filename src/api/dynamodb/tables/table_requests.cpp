@@ -110,7 +110,7 @@ Expected<TableDefinition> parse_create_table(Parameter in) {
       in, {"KeySchema", "LocalSecondaryIndexes", "GlobalSecondaryIndexes", "Tags"});
   const AttributeDefinitions attributes =
       read_attribute_definitions(in["AttributeDefinitions"].required());
-  const std::vector<KeyElement> elements = read_key_elements(in["KeySchema"]);
+  const std::vector<KeyElement> elements = read_key_elements(in["KeySchema"], false);
   std::vector<IndexParameters> indexes;
   for (const Parameter& each : in["LocalSecondaryIndexes"].elements(1, schema_list_max))
     indexes.push_back(read_index_parameters(each, true));
@@ -120,7 +120,7 @@ Expected<TableDefinition> parse_create_table(Parameter in) {
   if (auto error = in.error()) return *std::move(error);
 
   if (auto error = settings.apply(table)) return *std::move(error);
-  Expected<cluster::KeySchema> key = resolve_key(elements, attributes);
+  Expected<cluster::KeySchema> key = resolve_key(elements, attributes, false);
   if (!key) return key.error();
   table.key = *std::move(key);
   for (const IndexParameters& index : indexes)

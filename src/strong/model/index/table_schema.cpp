@@ -14,6 +14,8 @@ namespace {
 
 /// IndexSpec::schema lists attributes, each after the letter of its cluster::KeyType or this one.
 constexpr char ttl_attribute_mark = 'T';
+/// Precedes the letter of each attribute of a partition key but its first.
+constexpr char partition_attribute_mark = '+';
 
 class SecondaryIndexSchema final : public RowSchema {
  public:
@@ -74,16 +76,16 @@ class ExpirySchema final : public RowSchema {
 }  // namespace
 
 std::vector<IndexSpec> table_indexes(const cluster::TableSet& tables) {
-  const auto marked = [](const cluster::KeyAttribute& attribute) {
-    return static_cast<char>(attribute.type) + attribute.name;
-  };
   std::vector<IndexSpec> specs;
   for (const auto& [name, table] : tables.by_name) {
     if (table->phase == cluster::TablePhase::deleting) continue;
     const std::string prefix = dynamodb::table_prefix(name);
     for (const cluster::TableIndex& index : table->indexes) {
-      std::vector<std::string> attributes{marked(index.key.partition)};
-      if (index.key.sort) attributes.push_back(marked(*index.key.sort));
+      std::vector<std::string> attributes;
+      for (const cluster::KeyAttribute& attribute : index.key.attributes)
+        attributes.push_back(static_cast<char>(attribute.type) + attribute.name);
+      for (std::size_t at = 1; at < index.key.partition_count; ++at)
+        attributes[at].insert(0, 1, partition_attribute_mark);
       specs.push_back(
           {index.id, index.name, prefix, IndexSpec::Kind::table, encode_fields(attributes)});
     }
@@ -97,16 +99,21 @@ std::vector<IndexSpec> table_indexes(const cluster::TableSet& tables) {
 
 std::shared_ptr<const RowSchema> make_table_schema(const IndexSpec& spec) {
   std::vector<std::string> attributes;
-  if (!decode_fields(spec.schema, at_most(attributes, 2)) || attributes.empty()) return nullptr;
+  if (!decode_fields(spec.schema, at_most(attributes, 2 * cluster::TableLimits::key_attributes)) ||
+      attributes.empty())
+    return nullptr;
   if (attributes.size() == 1 && attributes[0].starts_with(ttl_attribute_mark))
     return std::make_shared<const ExpirySchema>(attributes[0].substr(1));
   dynamodb::KeySchema key;
-  for (const std::string& marked : attributes) {
+  for (std::string& marked : attributes) {
+    if (key.attributes.size() == key.partition_count &&
+        marked.starts_with(partition_attribute_mark)) {
+      marked.erase(0, 1);
+      ++key.partition_count;
+    }
     const std::optional<dynamodb::Type> type = dynamodb::type_named(marked.substr(0, 1));
     if (!type || !dynamodb::is_ordered(*type)) return nullptr;
-    cluster::KeyAttribute& attribute =
-        &marked == attributes.data() ? key.partition : key.sort.emplace();
-    attribute = {marked.substr(1), static_cast<cluster::KeyType>(marked[0])};
+    key.attributes.push_back({marked.substr(1), static_cast<cluster::KeyType>(marked[0])});
   }
   return std::make_shared<const SecondaryIndexSchema>(spec.name, std::move(key));
 }

@@ -13,9 +13,15 @@ const refresh_ms = 5000;
 
 const attributeText = ({ name, type }: KeyAttribute) => `${keyText({ key: name })} (${type})`;
 
+/** The attributes of a composite key are joined by a plus sign. */
+function keysText(row: Keyed): string {
+  const keys = row.partition_keys ? [row.partition_keys, row.sort_keys ?? []] : keyAttributes(row).map((attribute) => [attribute]);
+  return keys.filter((key) => key.length > 0).map((key) => key.map(attributeText).join(' + ')).join(', ');
+}
+
 const sharedColumns: Column<Keyed>[] = [
   { name: 'State', by: (row) => row.state, cell: ({ state }) => <Sign mood={state === 'active' ? 'good' : 'info'}>{state}</Sign> },
-  { name: 'Key', cell: (row) => keyAttributes(row).map(attributeText).join(', ') },
+  { name: 'Key', cell: keysText },
   { name: 'Items', number: true, by: (row) => row.items, cell: ({ items }) => (items === undefined ? unknown : count(items)) },
   { name: 'Size', number: true, by: (row) => row.bytes, cell: (row) => bytes(row.bytes) },
 ];

@@ -55,9 +55,11 @@ bool is_bare_field(const Sibling& entry) {
          !has_idempotency_records(entry);
 }
 
-/// A root that is a copy may expire sooner than it says (ExpiryLimits).
+/// Whether the root can stand for its document. A copy may expire sooner than it says
+/// (ExpiryLimits), and an idempotency key would make the value of a folded root matter.
 bool is_original_root(const Sibling& entry) {
-  return is_root_marker(entry) && source_of(entry).dot == entry.dot;
+  return is_root_marker(entry) && source_of(entry).dot == entry.dot &&
+         entry.idempotency_key.empty();
 }
 
 /// The entries by path, if each is one member of the document's text and all expire together.

@@ -189,20 +189,18 @@ class RestoreRun {
     std::vector<std::string> occupied;
     for (std::size_t i = 0; i < states.size(); ++i) {
       const BucketState& state = states[i];
-      const Status typed = check_bucket_type(manifest_.buckets[i].info, state, info_,
+      const BucketInfo& source = manifest_.buckets[i].info;
+      const Status typed = check_bucket_type(source, state, info_,
                                              options_.prefix.empty() && options_.rename.empty());
       if (!typed) return typed.error();
-      const Status supported = check_table_levels(manifest_.buckets[i].info, options_, info_);
-      if (!supported) return supported.error();
-      const Status placed =
-          is_kept(state) ? Status() : check_regions(manifest_.buckets[i].info, info_);
+      if (const Status met = check_table_levels(source, options_, info_); !met) return met.error();
+      const Status placed = is_kept(state) ? Status() : check_regions(source, info_);
       if (!placed) return placed.error();
       Result<bool> has_keys = !state.empty;
       if (is_kept(state)) {
-        const Status fits = check_merge(manifest_.buckets[i].info, state, info_);
-        if (!fits) return fits.error();
-        has_keys = options_.table.empty() ? keys_of(state).has_keys()
-                                          : has_tables_of(manifest_.buckets[i].info, state.info);
+        if (const Status fits = check_merge(source, state, info_); !fits) return fits.error();
+        has_keys =
+            options_.table.empty() ? keys_of(state).has_keys() : has_tables_of(source, state.info);
       }
       if (!has_keys) return cannot_restore(state.info.name, has_keys.error());
       if (*has_keys) occupied.push_back(state.info.name);

@@ -3,13 +3,13 @@
 #include "backup/http_cluster.hpp"
 #include "backup/log/follow.hpp"
 #include "backup/operations/restore_missing.hpp"
-#include "base/base64.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cli/backup/backup_report.hpp"
 #include "cli/backup/destination.hpp"
 #include "cli/backup/last_backup.hpp"
 #include "cli/backup/process_environment.hpp"
+#include "cli/backup/saved_table.hpp"
 #include "cli/backup/scratch_database.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
@@ -170,14 +170,6 @@ Result<BackupVerification> verify_destination(backup::Repository& repository,
 std::optional<WallTime> parse_restore_time(const std::string& text) {
   if (text == "latest") return backup::latest_time;
   return parse_rfc3339(text);
-}
-
-/// RestoreOptions::check_table. A definition of a later release is left for the cluster to judge.
-Status check_saved_table(const backup::SavedTable& saved, std::uint32_t level) {
-  const Result<std::string> bytes = decode_base64(saved.definition, Base64::standard);
-  if (!bytes) return {};
-  const auto table = ouro::cluster::decode_table(*bytes);
-  return table ? ouro::cluster::check_table_level(*table, level) : Status();
 }
 
 int run_backup_restore(BackupArguments& arguments) {

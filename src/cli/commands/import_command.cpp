@@ -124,6 +124,30 @@ int run_import(const ImportArguments& arguments) {
   return code;
 }
 
+void add_csv_options(CLI::App& command, ImportArguments& arguments) {
+  command
+      .add_option("--columns", arguments.columns,
+                  "Names of the columns of a table without a header, such as key,value")
+      ->type_name("NAMES");
+  command
+      .add_option("--column-type", arguments.column_types,
+                  "Store a column as number, boolean, json or string; may be repeated")
+      ->type_name("NAME=TYPE")
+      ->allow_extra_args(false);
+  command
+      .add_option("--decimal-separator", arguments.decimal_separator,
+                  "Decimal separator of number columns; by default it is detected")
+      ->check(CLI::IsMember({"point", "comma"}));
+  command
+      .add_option("--header-line", arguments.options.header_line,
+                  "Line number of a table's header; by default it is detected")
+      ->check(CLI::Range(1, 1'000'000));
+  command.add_flag("--skip-comments", arguments.options.skip_comments,
+                   "Skip the lines below a table's header that begin with #");
+  command.add_option("--delimiter", arguments.delimiter,
+                     "Column delimiter: a character or tab; by default it is detected");
+}
+
 }  // namespace
 
 void add_import(CLI::App& app, Chosen& chosen) {
@@ -154,27 +178,7 @@ void add_import(CLI::App& app, Chosen& chosen) {
       .add_option("--records", arguments->records,
                   "Path of the records in a JSON object, such as features")
       ->type_name("PATH");
-  command
-      .add_option("--columns", arguments->columns,
-                  "Names of the columns of a table without a header, such as key,value")
-      ->type_name("NAMES");
-  command
-      .add_option("--column-type", arguments->column_types,
-                  "Store a column as number, boolean, json or string; may be repeated")
-      ->type_name("NAME=TYPE")
-      ->allow_extra_args(false);
-  command
-      .add_option("--decimal-separator", arguments->decimal_separator,
-                  "Decimal separator of number columns; by default it is detected")
-      ->check(CLI::IsMember({"point", "comma"}));
-  command
-      .add_option("--header-line", options.header_line,
-                  "Line number of a table's header; by default it is detected")
-      ->check(CLI::Range(1, 1'000'000));
-  command.add_flag("--skip-comments", options.skip_comments,
-                   "Skip the lines below a table's header that begin with #");
-  command.add_option("--delimiter", arguments->delimiter,
-                     "Column delimiter: a character or tab; by default it is detected");
+  add_csv_options(command, *arguments);
   command.add_option("--encoding", options.encoding,
                      "Encoding of a file that is not Unicode, such as windows-1252");
   command.add_option("--utc-offset", arguments->utc_offset,

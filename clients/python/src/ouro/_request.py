@@ -72,8 +72,8 @@ class Request:
 
     def encode(self, node: Node, token: str, timeout: float, cluster: str) -> bytes:
         # urlencode() would send the repr() of a mapping, a list or a bytearray.
-        query = {name: to_bytes(value) if isinstance(value, Collection) else value
-                 for name, value in self.query.items() if value or name == "member"}
+        query: dict[str, Data] = {name: to_bytes(value) if isinstance(value, Collection) else value
+                                  for name, value in self.query.items() if value or name == "member"}
         if self.sends_timeout:  # the node's deadline passes first, so that its response says what is known
             query["timeout"] = str(max(round(timeout * 800), 1))
         headers = {"Host": node.host_header, **self.headers, "Idempotency-Key": self.idempotency_key or "",

@@ -30,6 +30,7 @@ net_units = {
     'http/http_codec.cpp',
     'http/http_connection.cpp',
     'http/http_connection_limits.cpp',
+    'http/body_budget.cpp',
     'http/http_handshakes.cpp',
     'http/http_response.cpp',
     'http/http_server.cpp',

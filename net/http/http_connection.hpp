@@ -37,7 +37,7 @@ struct HttpConnections {
         executor(std::move(loop)),
         clock(loop_clock),
         handler(request_handler),
-        body_budget(options.body_budget.value_or(Semaphore(options.body_bytes_max))),
+        body_budget(options.body_budget.value_or(BodyBudget(options.body_bytes_max))),
         closed(loop_clock.make_timer()) {}
 
   void note_rejected(ConnectionLimit limit) const {
@@ -54,7 +54,7 @@ struct HttpConnections {
   std::string date;        ///< The value of the Date field, renewed by the server.
   bool parting = false;    ///< Clients are asked to go elsewhere.
   bool finishing = false;  ///< Nothing is begun any more but what has arrived.
-  Semaphore body_budget;
+  BodyBudget body_budget;
   std::size_t running_handlers = 0;
   std::vector<HttpConnection*> open;
   std::size_t waiting = 0;        ///< Of those, how many hold a unit of the waiting budget.
@@ -183,7 +183,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   std::uint64_t body_expansion_ = 0;
   Duration body_timeout_{};
   bool body_reserved_ = false;  ///< body_permit_ was requested for this body.
-  Semaphore::Permit body_permit_;
+  BodyBudget::Reservation body_permit_;
   std::shared_ptr<HttpConnection> queued_self_;      ///< While queued, no operation keeps it alive.
   std::optional<Semaphore::Permit> waiting_permit_;  ///< Granted, while the request waits.
   std::stop_source hangup_{std::nostopstate};        ///< Of HttpRequest::client_gone.

@@ -139,9 +139,9 @@ bool HttpConnection::reserve_body(std::uint64_t bytes, Phase waiting) {
   // started later would probably time out with an unknown outcome, which is worse than a 503.
   deadline_ = std::max(request_.received + body_timeout_ - body_timeout_ / 5, now_ + Duration(1));
   const HttpHandlerState* const state = request_.head.handler_state.get();
-  const WorkScope scope(state != nullptr ? state->work_class : WorkClass::none);
-  body_permit_ =
-      shared_->body_budget.enqueue(bytes, [weak = weak_from_this(), loop = shared_->executor] {
+  const WorkClass tenant = state != nullptr ? state->work_class : WorkClass::none;
+  body_permit_ = shared_->body_budget.reserve(
+      bytes, tenant, [weak = weak_from_this(), loop = shared_->executor] {
         asio::post(loop, [weak] {
           const std::shared_ptr<HttpConnection> self = weak.lock();
           if (!self || !self->is_queued()) return;
@@ -154,7 +154,7 @@ bool HttpConnection::reserve_body(std::uint64_t bytes, Phase waiting) {
 
 bool HttpConnection::step_queued() {
   if (now_ >= deadline_) return refuse_body();
-  if (!body_permit_.granted()) return false;
+  if (!body_permit_.advance()) return false;
   queued_self_.reset();  // the caller of run() holds a reference
   if (phase_ == Phase::queued) return start_body();
   phase_ = Phase::body;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.hpp"
+#include "net/http/body_budget.hpp"
 #include "net/http/http_codec.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/http.hpp"
@@ -50,7 +51,7 @@ struct HttpServerOptions {
   /// Must not wait.
   std::function<void(const HttpHead&, HttpResponse&)> response_filter{};
   /// A budget for large bodies that several servers share. It replaces body_bytes_max.
-  std::optional<Semaphore> body_budget{};
+  std::optional<BodyBudget> body_budget{};
   /// Selects requests that are served even on a connection over a limit, one per connection.
   std::function<bool(const HttpHead&)> is_monitoring{};
   /// Not 0 for a request that waits for events instead of working. While one is served, its

@@ -62,7 +62,7 @@ class ProcessBudget {
   const std::string data_directory_;
   const std::size_t loops_;
   const node::MemoryPlan memory_;
-  const Semaphore bodies_;
+  const net::BodyBudget bodies_;
   const std::size_t watches_max_;
   const Semaphore waiting_;
   std::optional<std::uint64_t> exceeded_memory_limit_;

@@ -62,6 +62,17 @@ class Admission(process_test.ProcessTest):
         bound = self.metric(self.process, "ouro_memory_bound_bytes") + CLIENTS * CONNECTION_ALLOWANCE
         self.assertLess(memory(self.process, "VmHWM"), bound, statuses)
 
+    def test_slow_uploads_leave_room_for_the_bodies_of_another_bucket(self):
+        node = self.process.node
+        for number in range(40):  # the budget is 32 MiB
+            wire = self.enterContext(socket.create_connection((node.host, node.port), 60))
+            wire.sendall(f"PUT /v1/kv/slow/{number}?timeout=30000 HTTP/1.1\r\nHost: localhost\r\n"
+                         f"Content-Length: {MIB}\r\n\r\n".encode() + bytes(1000))
+        other = http.client.HTTPConnection(node.host, node.port, timeout=60)
+        self.addCleanup(other.close)
+        other.request("PUT", "/v1/kv/other/k?timeout=3000", bytes(MIB))
+        self.assertEqual(other.getresponse().status, 201)
+
     def test_memory_returns_to_the_system_after_a_burst(self):
         self.skip_if_sanitized()
         before = memory(self.process, "RssAnon")

@@ -42,7 +42,7 @@ struct ExhaustedBudget {
     return holds();
   }
 
-  Semaphore budget{budget_bytes};
+  BodyBudget budget{budget_bytes};
   Fixture fixture{options()};
   Raw holder{fixture.port()};
 };
@@ -91,7 +91,7 @@ TEST_CASE("a body that is still arriving after its timeout gives way to one that
 
 TEST_CASE("a server that is destroyed returns what its connections reserved") {
   std::optional<ExhaustedBudget> server(std::in_place);
-  const Semaphore budget = server->budget;
+  const BodyBudget budget = server->budget;
   Raw waiter(server->fixture.port());
   waiter.send(upload_head("/echo", "Content-Length: 50000"));
   REQUIRE(server->eventually([&] { return budget.waiting() == 1; }));

@@ -155,9 +155,9 @@ TEST_CASE("ouro set suggests ouro put") {
 }
 
 TEST_CASE("the hint for a wrong type is a command that can be pasted") {
-  CHECK(type_hint("counter", "set", "b", "a b").ends_with("ouro add b 'a b' NUMBER"));
-  CHECK(type_hint("set", "set", "b", "-k").ends_with("ouro members add -- b -k MEMBER"));
-  CHECK(type_hint("value", "set", "b", "k").ends_with(set_type_command("b", "set")));
+  CHECK(type_hint("counter", "b", "a b").ends_with("ouro add b 'a b' NUMBER"));
+  CHECK(type_hint("set", "b", "-k").ends_with("ouro members add -- b -k MEMBER"));
+  CHECK(type_hint("value", "b", "k").empty());  // the node names the remedy
 }
 
 }  // namespace

@@ -17,7 +17,8 @@ info:
     A bucket whose `type` is document, counter or set merges concurrent writes by itself. It returns no siblings and no
     contexts, and rejects `Ouro-Context` with 400 unsupported_field. An operation that a type lacks fails with 409 wrong_type.
 
-    In a query string `+` is a space. Every operation with a body honors Content-Encoding (gzip, zstd), Content-Digest and
+    In a query string `+` is a space, and a boolean may also be written as 1 or 0.
+    Every operation with a body honors Content-Encoding (gzip, zstd), Content-Digest and
     Repr-Digest. A header that would change the meaning of a request, such as If-Match, is rejected with 400 by operations
     that cannot obey it. Administrative operations ignore Idempotency-Key, except for a POST to /v1/auth, /v1/backup or /v1/shards.
     An unknown `Ouro-` header, or an option of a key that has no effect, is named in the response header `Ouro-Warning`.
@@ -50,6 +51,9 @@ tags:
 
 # Removed from the served document.
 x-shared:
+  binary: &binary { application/octet-stream: { schema: { type: string, format: binary } } }
+  # A value may have any type. Code generators take the first, and send bytes only if it has a binary schema.
+  bytes: &bytes { application/octet-stream: { schema: { type: string, format: binary }, example: hello }, "*/*": {} }
   answer: &answer
     X-Request-Id: { required: true, schema: { type: string } }
     ETag: { schema: { type: string, pattern: '^(W/)?"[0-9a-f]+"$' } }
@@ -84,7 +88,7 @@ paths:
         - { $ref: "#/components/parameters/scope" }
         - { $ref: "#/components/parameters/timeout" }
         - { name: member, in: query, schema: { type: string }, description: 'Sets: returns {"member":"a"}, with Ouro-Expires if it expires, or 404. Excludes limit and cursor.' }
-        - { name: limit, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Sets: the most members of a page, from 1 to 10000; default 1000." }
+        - { name: limit, in: query, schema: { type: integer, minimum: 0 }, description: "Sets: the most members of a page, from 1 to 10000; default 1000." }
         - { name: cursor, in: query, schema: { type: string }, description: "Sets: the cursor of the previous page. A page can be short, or empty, while more is true." }
         - { $ref: "#/components/parameters/expected_type" }
         - { name: Accept, in: header, schema: { type: string }, description: "The format of siblings: application/json (default) or multipart/mixed." }
@@ -143,10 +147,10 @@ paths:
         - { name: Repr-Digest, in: header, schema: { type: string }, description: "sha-256=:…: or sha-512; the write is rejected if the body does not match." }
         - { name: Content-Encoding, in: header, schema: { enum: [identity, gzip, zstd] }, description: The body is decompressed before it is stored. }
         - { name: Prefer, in: header, schema: { type: string }, description: "return=representation returns the stored value." }
-      requestBody: { required: true, content: &bytes { "*/*": { example: hello } }, description: "Any bytes, up to the bucket's value_max (at most 8 MiB)." }
+      requestBody: { required: true, content: *bytes, description: "Any bytes, up to the bucket's value_max (at most 8 MiB)." }
       responses:
         "200": { $ref: "#/components/responses/Value" }
-        "201": { description: The key did not exist., headers: *answer, content: { "*/*": {} } }
+        "201": { description: The key did not exist., headers: *answer, content: *bytes }
         "204": { description: An existing value was replaced., headers: *answer }
         "409": { $ref: "#/components/responses/Problem" }
         "413": { $ref: "#/components/responses/Problem" }
@@ -168,7 +172,7 @@ paths:
         In a strong bucket, the body is a JSON merge patch of the stored value, which must be a JSON object (409 not_a_document). The key
         keeps its content type, metadata and lease. Conditions apply to strong buckets only, which also accept Ouro-Type: document.
       parameters:
-        - { name: renew, in: query, schema: { enum: ["true", "false", "1", "0"] }, description: "Documents and strong buckets: Ouro-TTL, or else the bucket's TTL, applies to the whole document even if it exists." }
+        - { name: renew, in: query, schema: { type: boolean }, description: "Documents and strong buckets: Ouro-TTL, or else the bucket's TTL, applies to the whole document even if it exists." }
         - { $ref: "#/components/parameters/if_fence" }
         - { $ref: "#/components/parameters/if_match" }
         - { $ref: "#/components/parameters/if_none_match" }
@@ -274,14 +278,14 @@ paths:
         - { name: prefix, in: query, schema: { type: string } }
         - { name: start, in: query, schema: { type: string }, description: The inclusive lower bound. }
         - { name: end, in: query, schema: { type: string }, description: The exclusive upper bound. }
-        - { name: limit, in: query, schema: { type: string, pattern: "^[0-9]+$" } }
+        - { name: limit, in: query, schema: { type: integer, minimum: 0 } }
         - { name: cursor, in: query, schema: { type: string }, description: The cursor from the previous page. }
-        - { name: values, in: query, schema: { enum: ["0", "1"] } }
-        - { name: snapshot, in: query, schema: { enum: ["0", "1"] }, description: "Strong buckets: all pages show one moment, and items include meta and lease. A snapshot that is lost, or idle for 60 s, gives 410." }
-        - { name: reverse, in: query, schema: { enum: ["0", "1"] }, description: Descending key order. }
-        - { name: siblings, in: query, schema: { enum: ["0", "1"] }, description: "Only keys that have several values. A page can be short or empty and not be the last. Not for strong buckets." }
+        - { name: values, in: query, schema: { type: boolean } }
+        - { name: snapshot, in: query, schema: { type: boolean }, description: "Strong buckets: all pages show one moment, and items include meta and lease. A snapshot that is lost, or idle for 60 s, gives 410." }
+        - { name: reverse, in: query, schema: { type: boolean }, description: Descending key order. }
+        - { name: siblings, in: query, schema: { type: boolean }, description: "Only keys that have several values. A page can be short or empty and not be the last. Not for strong buckets." }
         - { name: order, in: query, schema: { enum: [key, token] } }
-        - { name: partial, in: query, schema: { enum: ["0", "1"] }, description: "If 1 and fewer than r replicas respond and have caught up, use the available replicas and hints, and mark the response as partial." }
+        - { name: partial, in: query, schema: { type: boolean }, description: "If fewer than r replicas respond and have caught up, use the available replicas and hints, and mark the response as partial." }
         - { $ref: "#/components/parameters/r" }
         - { $ref: "#/components/parameters/consistency" }
         - { $ref: "#/components/parameters/scope" }
@@ -320,7 +324,7 @@ paths:
         "201":
           description: Written.
           headers: { Location: { required: true, schema: { type: string, pattern: "/v1/kv/" }, example: /v1/kv/users/0192f3a4-7c1e-7b52-9d04-5e6f7a8b9c0d, description: "An absolute path; for HTTP/1.0 without X-Forwarded-Prefix, a relative reference." } }
-          content: { "*/*": {} }
+          content: *bytes
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -447,7 +451,7 @@ paths:
       summary: Find keys through an index
       description: Lists the matches in the order of the index, and then by key. Needs the verbs list and read on the prefix, or on the whole bucket.
       parameters: &query_parameters
-        - { name: snapshot, in: query, schema: { enum: ["0", "1"] }, description: "Strong buckets: all pages show one moment." }
+        - { name: snapshot, in: query, schema: { type: boolean }, description: "Strong buckets: all pages show one moment." }
         - { $ref: "#/components/parameters/r" }
         - { $ref: "#/components/parameters/consistency" }
         - { $ref: "#/components/parameters/scope" }
@@ -532,10 +536,10 @@ paths:
         - { name: prefix, in: query, schema: { type: string } }
         - { name: since, in: query, schema: { type: string }, description: "now, 0 (all existing keys first) or a cursor. In a strong bucket also an RFC 3339 time with a UTC offset, which needs the verb history." }
         - { name: feed, in: query, schema: { enum: [sse, longpoll] }, example: longpoll }
-        - { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" }, example: "500", description: "Milliseconds that a long poll waits, up to 600000; default 55000." }
-        - { name: values, in: query, schema: { enum: ["0", "1"] }, description: "Put events carry value and content_type, or values if the key has siblings. Needs the verb read as well. A strong bucket keeps the value of each event for the bucket's history, or up to history_mib per shard; an older cursor gives 410." }
-        - { name: old, in: query, schema: { enum: ["0", "1"] }, description: "Events carry what they replaced. Needs a strong bucket with old_values, and the verbs read and history." }
-        - { name: marks, in: query, schema: { enum: ["0", "1"] }, description: "Adds the event listed, which ends the first copy, and in a strong bucket resolved, up to whose time all changes were delivered." }
+        - { name: timeout, in: query, schema: { type: integer, minimum: 0 }, example: 500, description: "Milliseconds that a long poll waits, up to 600000; default 55000." }
+        - { name: values, in: query, schema: { type: boolean }, description: "Put events carry value and content_type, or values if the key has siblings. Needs the verb read as well. A strong bucket keeps the value of each event for the bucket's history, or up to history_mib per shard; an older cursor gives 410." }
+        - { name: old, in: query, schema: { type: boolean }, description: "Events carry what they replaced. Needs a strong bucket with old_values, and the verbs read and history." }
+        - { name: marks, in: query, schema: { type: boolean }, description: "Adds the event listed, which ends the first copy, and in a strong bucket resolved, up to whose time all changes were delivered." }
         - { name: Last-Event-ID, in: header, schema: { type: string } }
       responses:
         "200":
@@ -579,7 +583,7 @@ paths:
                   history_mib: { type: integer, description: "The limit in effect, rounded up. A lack of disk space lowers it." }
                   <<: &log_extent
                     oldest: { $ref: "#/components/schemas/Time" }
-                    bytes: { type: integer }
+                    bytes: { type: integer, format: int64 }
                     short: { type: boolean, description: Changes were dropped before their time. }
                   shards:
                     type: array
@@ -589,8 +593,8 @@ paths:
                       properties:
                         shard: { type: integer }
                         parent: { type: integer, description: The shard that it split from. }
-                        first: { type: integer, description: "The oldest retained position; last + 1 if there is none." }
-                        last: { type: integer }
+                        first: { type: integer, format: int64, description: "The oldest retained position; last + 1 if there is none." }
+                        last: { type: integer, format: int64 }
                         <<: *log_extent
               example: { bucket: orders, history: 86400, history_mib: 8192, oldest: "2027-01-05T14:00:00.000000Z", bytes: 4096, short: false }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -706,7 +710,7 @@ paths:
       summary: List the held locks that the user may use, by name
       parameters:
         - { name: after, in: query, schema: { type: string }, description: The last name of the previous page. }
-        - { name: limit, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Up to 1000, which is the default." }
+        - { name: limit, in: query, schema: { type: integer, minimum: 0 }, description: "Up to 1000, which is the default." }
         - { $ref: "#/components/parameters/timeout" }
       responses:
         "200":
@@ -796,9 +800,9 @@ paths:
       summary: Restart the shards that have lost a majority for good
       description: Acknowledged writes may be lost, and all leases of the bucket end. Returns 422 while a majority could return.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
-      requestBody: { required: true, content: { application/json: { schema: { type: object, required: [accept_data_loss], properties: { accept_data_loss: { const: true } } }, example: { accept_data_loss: true } } } }
+      requestBody: { required: true, content: { application/json: { schema: { type: object, required: [accept_data_loss], properties: { accept_data_loss: { type: boolean, description: Must be true. } } }, example: { accept_data_loss: true } } } }
       responses:
-        "200": { description: The recovered shards., content: { application/json: { schema: { type: object, required: [recovered], properties: { recovered: { type: array, items: { type: integer } } } }, example: { recovered: [0] } } } }
+        "200": { description: The recovered shards., content: { application/json: { schema: { type: object, required: [recovered], properties: { recovered: { type: array, items: { type: integer, format: int64 } } } }, example: { recovered: [0] } } } }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -905,14 +909,14 @@ paths:
                 properties:
                   cluster: { type: string, description: Its id in hexadecimal. }
                   founding: { type: string, description: "Its founding id in hexadecimal, which differs after the cluster is rebuilt. All zeros if it has none yet." }
-                  time_us: { type: integer, description: Microseconds since 1970. }
+                  time_us: { type: integer, format: int64, description: Microseconds since 1970. }
                   time_state: { enum: [steady, unconfirmed, stepped], description: "unconfirmed: not yet observed for two minutes. stepped: it has jumped, and records can be neither read nor restored." }
                   era: { type: integer, description: The highest era that a strong bucket was given. }
                   nodes: { type: integer, description: "The number of nodes that own data; with regions, in the first region." }
                   nodes_down: { type: integer, description: How many of them this node cannot reach. }
                   feature_level: { type: integer }
                   unreachable: { type: array, items: { type: string }, description: Members that this node cannot reach and that are not declared lost. }
-                  epoch: { type: integer, description: Of the cluster metadata. }
+                  epoch: { type: integer, format: int64, description: Of the cluster metadata. }
                   restores:
                     type: array
                     description: The restores that hold locks. Absent if there are none.
@@ -928,8 +932,8 @@ paths:
                     required: [id, epoch, time_us]
                     properties:
                       id: { type: string }
-                      epoch: { type: integer }
-                      time_us: { type: integer }
+                      epoch: { type: integer, format: int64 }
+                      time_us: { type: integer, format: int64 }
                   defaults:
                     type: object
                     description: Present if the defaults have regions, which apply to eventual buckets with this n and no regions.
@@ -952,7 +956,7 @@ paths:
                       type: object
                       required: [time_us]
                       properties:
-                        time_us: { type: integer }
+                        time_us: { type: integer, format: int64 }
                         bucket: { type: string, description: The strong bucket that was recovered by force. Absent if nodes were declared lost. }
                   awaits_follower: { type: boolean, description: "Writes are stopped until the follower has saved them, so it should save and report at once; absent otherwise." }
                   follower:
@@ -972,8 +976,8 @@ paths:
                             name: { type: string }
                             earliest: { type: string, description: "The start of its newest restorable interval, in RFC 3339; absent until it has a base backup." }
                             latest: { type: string, description: The end of that interval. }
-                            latest_us: { type: integer, description: The same in microseconds since 1970. }
-                            generation: { type: integer }
+                            latest_us: { type: integer, format: int64, description: The same in microseconds since 1970. }
+                            generation: { type: integer, format: int64 }
                             lag_seconds: { type: integer }
                   last_backup:
                     type: object
@@ -985,8 +989,8 @@ paths:
                       started: { type: string, description: RFC 3339. }
                       finished: { type: string, description: RFC 3339. }
                       age_seconds: { type: integer, description: Since it finished. }
-                      keys: { type: integer }
-                      bytes: { type: integer }
+                      keys: { type: integer, format: int64 }
+                      bytes: { type: integer, format: int64 }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/check:
@@ -1043,7 +1047,7 @@ paths:
               type: object
               required: [above]
               properties:
-                above: { type: integer, minimum: 0, maximum: 1048574 }
+                above: { type: integer, format: int64, minimum: 0, maximum: 1048574 }
       responses:
         "204": { description: The cluster's era is at least this one. }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -1064,10 +1068,10 @@ paths:
               properties:
                 id: { type: string, description: "1 to 128 bytes, without control characters." }
                 destination: { type: string, description: "1 to 512 bytes, without control characters or credentials." }
-                started_us: { type: integer, minimum: 0, description: "By the cluster's clock, which is time_us of GET /v1/backup. A time in the future is recorded as the present." }
-                finished_us: { type: integer, minimum: 0, description: "Likewise, and not before started_us." }
-                keys: { type: integer, minimum: 0 }
-                bytes: { type: integer, minimum: 0 }
+                started_us: { type: integer, format: int64, minimum: 0, description: "By the cluster's clock, which is time_us of GET /v1/backup. A time in the future is recorded as the present." }
+                finished_us: { type: integer, format: int64, minimum: 0, description: "Likewise, and not before started_us." }
+                keys: { type: integer, format: int64, minimum: 0 }
+                bytes: { type: integer, format: int64, minimum: 0 }
       responses:
         "204": { description: The backup is recorded. }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -1104,9 +1108,9 @@ paths:
                     required: [name, generation, earliest_us, latest_us]
                     properties:
                       name: { type: string }
-                      generation: { type: integer, minimum: 0 }
-                      earliest_us: { type: integer, minimum: 0, description: "The start of its newest restorable interval. 0: it has been waiting for a base backup since latest_us." }
-                      latest_us: { type: integer, minimum: 0, description: "The end of that interval. A time in the future is recorded as the present." }
+                      generation: { type: integer, format: int64, minimum: 0 }
+                      earliest_us: { type: integer, format: int64, minimum: 0, description: "The start of its newest restorable interval. 0: it has been waiting for a base backup since latest_us." }
+                      latest_us: { type: integer, format: int64, minimum: 0, description: "The end of that interval. A time in the future is recorded as the present." }
       responses:
         "204": { description: The report is recorded. }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -1131,9 +1135,9 @@ paths:
         changes after the cursor are no longer kept.
       parameters:
         - { name: since, in: query, schema: { type: string, default: now }, description: "now, or the cursor of the previous page. For a strong bucket also @ and the first stamp, in microseconds since 1970." }
-        - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
+        - { name: generation, in: query, schema: { type: integer, format: int64 }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
       responses:
-        "200": { description: "A change page, as described in docs/formats.md.", content: { application/octet-stream: {} } }
+        "200": { description: "A change page, as described in docs/formats.md.", content: *binary }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/restores/{id}:
@@ -1199,7 +1203,7 @@ paths:
                   bucket: &converted_copy
                     type: object
                     required: [name, configured, strong, generation]
-                    properties: { name: { type: string }, configured: { type: boolean }, strong: { type: boolean }, generation: { type: integer } }
+                    properties: { name: { type: string }, configured: { type: boolean }, strong: { type: boolean }, generation: { type: integer, format: int64 } }
                   staging: *converted_copy
                   original: { type: object, additionalProperties: true, description: The properties before the conversion. }
                   target: { type: object, additionalProperties: true, description: The properties after it. }
@@ -1211,7 +1215,7 @@ paths:
                   disks:
                     type: array
                     description: "After plan: each node's free bytes, and the share of the keys that it will store."
-                    items: { type: object, properties: { node: { type: string }, free: { type: integer }, share: { type: number } } }
+                    items: { type: object, properties: { node: { type: string }, free: { type: integer, format: int64 }, share: { type: number } } }
                   parts: { type: integer, description: After drain. }
                   cursor: { type: string, description: "After remember. Empty: the part is finished." }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -1246,7 +1250,7 @@ paths:
       tags: [backup]
       summary: Get the properties and the generation of a bucket
       parameters:
-        - { name: empty, in: query, schema: { enum: [0, 1] }, description: "1: also report whether the bucket is empty, counting hints and held locks." }
+        - { name: empty, in: query, schema: { type: boolean }, description: "Also report whether the bucket is empty, counting hints and held locks." }
       responses:
         "200":
           description: The bucket.
@@ -1258,7 +1262,7 @@ paths:
                 properties:
                   name: { type: string }
                   configured: { type: boolean }
-                  generation: { type: integer, description: Changes when the bucket is dropped or truncated. }
+                  generation: { type: integer, format: int64, description: Changes when the bucket is dropped or truncated. }
                   converted_from: { type: integer, description: "The previous generation, if a conversion at feature level 7 has produced this one." }
                   properties: { $ref: "#/components/schemas/PropertiesWanted" }
                   indexes: { type: array, items: { $ref: "#/components/schemas/IndexDefinition" } }
@@ -1271,7 +1275,7 @@ paths:
                       properties: { name: { type: string }, id: { type: string }, definition: { type: string, description: Opaque. } }
                   empty: { type: boolean }
                   absent_writers: { type: array, items: { type: string }, description: "The unreachable holders of an eventual bucket, if they could acknowledge a write among themselves." }
-                  bytes: { type: integer, description: "Strong buckets: an estimate of the size." }
+                  bytes: { type: integer, format: int64, description: "Strong buckets: an estimate of the size." }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
     put:
@@ -1361,18 +1365,18 @@ paths:
         fails with 410 if the cut is lost. From feature level 6, the cut survives elections and restarts.
       parameters:
         - { name: Ouro-Backup-Format, in: header, schema: { type: integer, minimum: 0 }, description: "The highest manifest version that the caller writes. If it is absent or below 5, a read of a bucket of type dynamodb without leased=1 begins with an additional, expired record that holds the table definitions." }
-        - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
+        - { name: generation, in: query, schema: { type: integer, format: int64 }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
         - { name: first, in: query, schema: { type: string, default: "0" }, description: The first token in hexadecimal. }
         - { name: last, in: query, schema: { type: string, default: ffffffffffffffff }, description: The last token. }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 10000 } }
         - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
-        - { name: leased, in: query, schema: { enum: [0, 1] }, description: "1: include the leased keys of a strong bucket, without expiry times." }
-        - { name: snapshot, in: query, schema: { enum: [0, 1], default: 1 }, description: "0: each page of a strong bucket is of its current state, not of one snapshot." }
-        - { name: pending, in: query, schema: { enum: [0, 1] }, description: "1: only the keys with a value that a read quorum can miss, as while hints are pending. Not for strong buckets." }
+        - { name: leased, in: query, schema: { type: boolean }, description: "Include the leased keys of a strong bucket, without expiry times." }
+        - { name: snapshot, in: query, schema: { type: boolean, default: true }, description: "If false, each page of a strong bucket is of its current state, not of one snapshot." }
+        - { name: pending, in: query, schema: { type: boolean }, description: "Only the keys with a value that a read quorum can miss, as while hints are pending. Not for strong buckets." }
         - { name: scope, in: query, schema: { enum: [each, local], default: each }, description: "each: an arc needs a read quorum in every region of the bucket. local: in one of them, and the page names the others. Ignored for a strong bucket." }
-        - { name: since, in: query, schema: { type: integer }, description: "An epoch from GET /v1/backup. Fail with 409 restore_conflict if a restore has locked any keys after it." }
+        - { name: since, in: query, schema: { type: integer, format: int64 }, description: "An epoch from GET /v1/backup. Fail with 409 restore_conflict if a restore has locked any keys after it." }
       responses:
-        "200": { description: "A record page, as described in docs/formats.md.", content: { application/octet-stream: {} } }
+        "200": { description: "A record page, as described in docs/formats.md.", content: *binary }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
     post:
@@ -1381,14 +1385,14 @@ paths:
       summary: Restore records
       description: After an error some of the keys may be written. Send the request again with repeated=1.
       parameters:
-        - { name: generation, in: query, schema: { type: integer }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
-        - { name: repeated, in: query, schema: { enum: [0, 1] }, description: "1: read each key first, to replace what an earlier attempt wrote." }
-        - { name: append, in: query, schema: { enum: [0, 1] }, description: "1: add the values as siblings, to restore a large key in parts. After an error, start again with its first part." }
-        - { name: remove, in: query, schema: { enum: [0, 1] }, description: "1: delete the keys of the records, and ignore their values." }
-        - { name: missing, in: query, schema: { enum: [0, 1] }, description: "1: write only the keys that do not exist." }
+        - { name: generation, in: query, schema: { type: integer, format: int64 }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
+        - { name: repeated, in: query, schema: { type: boolean }, description: "Read each key first, to replace what an earlier attempt wrote." }
+        - { name: append, in: query, schema: { type: boolean }, description: "Add the values as siblings, to restore a large key in parts. After an error, start again with its first part." }
+        - { name: remove, in: query, schema: { type: boolean }, description: "Delete the keys of the records, and ignore their values." }
+        - { name: missing, in: query, schema: { type: boolean }, description: "Write only the keys that do not exist." }
         - { name: lock, in: query, schema: { type: string }, description: "The id of the restore that has locked the keys. Gives 409 restore_conflict if it no longer holds every key or, without records, any of the bucket. Without it, locked keys give 503 restoring." }
-        - { name: restore, in: query, schema: { type: integer }, description: "A random 64-bit id, the same in all attempts of one restore. A counter is set once for each id. 0: none." }
-      requestBody: { required: true, content: { application/octet-stream: {} }, description: "Up to 1,000 records and 50 MiB, as described in docs/formats.md." }
+        - { name: restore, in: query, schema: { type: integer, format: int64 }, description: "A random 64-bit id, the same in all attempts of one restore. A counter is set once for each id. 0: none." }
+      requestBody: { required: true, content: *binary, description: "Up to 1,000 records and 50 MiB, as described in docs/formats.md." }
       responses:
         "200":
           description: All keys are written or have expired.
@@ -1398,10 +1402,10 @@ paths:
                 type: object
                 required: [restored, expired]
                 properties:
-                  restored: { type: integer }
-                  expired: { type: integer }
-                  existing: { type: integer, description: "With missing=1." }
-                  duplicates: { type: integer, description: "With missing=1: keys that a unique index has rejected." }
+                  restored: { type: integer, format: int64 }
+                  expired: { type: integer, format: int64 }
+                  existing: { type: integer, format: int64, description: "With missing=1." }
+                  duplicates: { type: integer, format: int64, description: "With missing=1: keys that a unique index has rejected." }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
   /v1/backup/scan:
@@ -1418,10 +1422,10 @@ paths:
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 10000 } }
         - { name: cursor, in: query, schema: { type: string }, description: From the previous page. }
         - { name: scope, in: query, schema: { enum: [each, local], default: each }, description: "each: an arc needs a read quorum in every region of each bucket. local: in one of them, and the page names the others." }
-        - { name: since, in: query, schema: { type: integer }, description: "An epoch from GET /v1/backup. Fail with 409 restore_conflict if a restore has locked any keys after it." }
-      requestBody: { required: true, content: { application/octet-stream: {} }, description: "A bucket list of up to 65,536 names and generations, as described in docs/formats.md." }
+        - { name: since, in: query, schema: { type: integer, format: int64 }, description: "An epoch from GET /v1/backup. Fail with 409 restore_conflict if a restore has locked any keys after it." }
+      requestBody: { required: true, content: *binary, description: "A bucket list of up to 65,536 names and generations, as described in docs/formats.md." }
       responses:
-        "200": { description: "A record page, as described in docs/formats.md.", content: { application/octet-stream: {} } }
+        "200": { description: "A record page, as described in docs/formats.md.", content: *binary }
         4XX: { $ref: "#/components/responses/Problem" }
         5XX: { $ref: "#/components/responses/Problem" }
 
@@ -1468,14 +1472,14 @@ paths:
                 type: object
                 required: [epoch, seed, placement, reads, nodes, ranges]
                 properties:
-                  epoch: { type: integer }
+                  epoch: { type: integer, format: int64 }
                   seed: { type: string, pattern: "^[0-9a-f]{16}$" }
                   placement: { type: string, description: "The delimiter. If it is empty or not in the key, the whole key is hashed." }
                   reads: { enum: [any, first], description: Which replica of a range should get reads. }
                   nodes: { type: array, items: { type: string }, description: "Names; /v1/ring has their addresses and regions." }
                   ranges:
                     type: array
-                    items: { type: array, items: { type: integer } }
+                    items: { type: array, items: { type: integer, format: int64 } }
                     description: A power of two of equal token ranges. Each lists its replicas as indexes into nodes; writes should go to the first in the client's region.
         4XX: { $ref: "#/components/responses/Problem" }
   /v1/ring/what-if:
@@ -1491,7 +1495,7 @@ paths:
               type: object
               properties:
                 down: { type: array, items: { type: string } }
-                join: { type: array, items: { type: [string, object], additionalProperties: true } }
+                join: { type: array, items: { anyOf: [{ type: string }, { type: object }] } }
                 leave: { type: array, items: { type: string } }
                 lost_region: { type: string, description: "Report what declaring this region lost would destroy; during a topology change, without the transfers. Excludes the other fields." }
       responses: &open
@@ -1550,7 +1554,7 @@ paths:
       description: >-
         The running member with the most recent log becomes the only voter. All members but `nodes` must respond (409). The same step declares
         those nodes lost. Changes nothing if there is a leader. Needs feature level 4.
-      requestBody: { required: true, content: { application/json: { schema: { type: object, required: [nodes, accept_data_loss], properties: { nodes: { type: array, items: { type: string } }, accept_data_loss: { const: true } } } } } }
+      requestBody: { required: true, content: { application/json: { schema: { type: object, required: [nodes, accept_data_loss], properties: { nodes: { type: array, items: { type: string } }, accept_data_loss: { type: boolean, description: Must be true. } } } } } }
       responses: *applied
   /v1/cluster/double:
     post:
@@ -1614,8 +1618,8 @@ paths:
                     additionalProperties: true
                     properties:
                       arcs: { $ref: "#/components/schemas/Count" }
-                      bytes: { type: [integer, "null"], description: An estimate that excludes the received part of each arc. Null if unknown. }
-                      total_bytes: { type: [integer, "null"], description: Includes what has been copied. }
+                      bytes: { type: [integer, "null"], format: int64, description: An estimate that excludes the received part of each arc. Null if unknown. }
+                      total_bytes: { type: [integer, "null"], format: int64, description: Includes what has been copied. }
                       seconds: { type: [integer, "null"], description: At the receivers' recent rates. Null if the change is stalled or a rate is unknown. }
                       stalled: { type: boolean, description: A receiver is down or receives nothing. }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -1714,8 +1718,8 @@ paths:
                 required: [bucket, partial]
                 properties:
                   bucket: { type: string }
-                  keys: { type: integer }
-                  bytes: { type: integer, description: "Of the keys and their values, for one replica and before compression." }
+                  keys: { type: integer, format: int64 }
+                  bytes: { type: integer, format: int64, description: "Of the keys and their values, for one replica and before compression." }
                   accuracy: { enum: [counted, sampled, lower_bound], description: How the number of keys was obtained. }
                   partial: { type: boolean, description: "A node or shard did not report, and the result is extrapolated from the others; or hints wait for delivery." }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -1753,7 +1757,7 @@ paths:
       parameters:
         - { $ref: "#/components/parameters/node" }
         - { name: level, in: query, schema: { enum: [trace, debug, info, warn, error] }, description: The minimum level. }
-        - { name: lines, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: Lines per node; default 200. }
+        - { name: lines, in: query, schema: { type: integer, minimum: 0 }, description: Lines per node; default 200. }
       responses: *nodes
   /v1/config/reload:
     post: { operationId: reload_config, tags: [node], summary: "Reload the configuration, and report what changed and what needs a restart", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
@@ -1804,8 +1808,8 @@ paths:
                         received_bytes_per_second: { type: number }
                         sent_bytes_per_second: { type: number }
                         delayed_per_second: { type: number, description: Requests that waited for their fair share. }
-                        stored_bytes: { type: integer, description: Of a bucket that has been measured. }
-                        quota: { type: integer }
+                        stored_bytes: { type: integer, format: int64, description: Of a bucket that has been measured. }
+                        quota: { type: integer, format: int64 }
                   users: *usage
                   partial: { type: boolean, description: A node did not report. }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -1824,7 +1828,7 @@ paths:
       parameters:
         - { $ref: "#/components/parameters/node" }
         - { name: series, in: query, schema: { type: string } }
-        - { name: step, in: query, schema: { type: string, pattern: "^[0-9]+$" } }
+        - { name: step, in: query, schema: { type: integer, minimum: 0 } }
       responses: *nodes
 
   /v1/auth/whoami:
@@ -2119,15 +2123,15 @@ components:
     index: { name: name, in: path, required: true, schema: { type: string }, example: recent, description: "1 to 64 letters, digits, and the characters . _ and -; the first is not a dot." }
     query_key: { name: key, in: query, schema: { type: string, minLength: 1 }, description: "The key, for clients that resolve . and .. in a path, such as browsers. The path must then end with the slash after the bucket." }
     node: { name: node, in: query, schema: { type: string }, description: Query only this node. }
-    r: { name: r, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: Replicas that must respond to the read. }
-    w: { name: w, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Replicas, or hints for them, that must acknowledge the write." }
-    pr: { name: pr, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of r must be primaries. }
-    pw: { name: pw, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of w must be primaries. }
+    r: { name: r, in: query, schema: { type: integer, minimum: 0 }, description: Replicas that must respond to the read. }
+    w: { name: w, in: query, schema: { type: integer, minimum: 0 }, description: "Replicas, or hints for them, that must acknowledge the write." }
+    pr: { name: pr, in: query, schema: { type: integer, minimum: 0 }, description: How many of r must be primaries. }
+    pw: { name: pw, in: query, schema: { type: integer, minimum: 0 }, description: How many of w must be primaries. }
     consistency: { name: consistency, in: query, schema: { enum: [one, quorum, all, strict] }, description: "Sets both r and w; strict counts primaries only." }
     scope: { name: scope, in: query, schema: { enum: [local, global, each] }, description: "Where quorums count: in the serving region, over all replicas, or in every region. Default: the bucket's. Strong buckets reject it." }
     durability: { name: durability, in: query, schema: { enum: [disk, os, memory] }, description: How durable the write must be before a replica acknowledges it. }
-    sloppy: { name: sloppy, in: query, schema: { enum: ["true", "false"] }, description: "Whether fallback nodes may accept the write for unavailable primaries." }
-    timeout: { name: timeout, in: query, schema: { type: string, pattern: "^[0-9]+$" }, description: "Milliseconds, up to 60000; default 5000." }
+    sloppy: { name: sloppy, in: query, schema: { type: boolean }, description: "Whether fallback nodes may accept the write for unavailable primaries." }
+    timeout: { name: timeout, in: query, schema: { type: integer, minimum: 0 }, description: "Milliseconds, up to 60000; default 5000." }
     context: { name: Ouro-Context, in: header, schema: { type: string }, description: The context of the response whose values this write replaces. }
     if_fence: { name: If-Fence, in: header, schema: { type: string }, example: "lock=job;token=0000100000000002", description: "Strong buckets: 412 fenced unless the token holds the lock now. The short form NAME:TOKEN is split at its last colon." }
     if_match: { name: If-Match, in: header, schema: { type: string }, description: "Strong buckets: 412 precondition_failed unless the key has one of these ETags, which may be weak or unquoted; * is any." }
@@ -2178,7 +2182,7 @@ components:
   schemas:
     Time: { type: string, format: date-time }
     Hex16: { type: string, pattern: "^[0-9a-f]{16}$" }
-    Count: { type: integer, minimum: 0 }
+    Count: { type: integer, format: int64, minimum: 0 }
     Names: { type: array, items: { type: [string, "null"] } }
     Problem:
       type: object
@@ -2221,7 +2225,7 @@ components:
         name: { type: string }
         roles: { type: array, items: { type: string } }
         rate_limit: { type: integer, minimum: 0, description: "Requests per second on each node; 0 or absent for no limit." }
-        byte_rate_limit: { type: integer, minimum: 0, description: "Bytes of request and response bodies per second on each node; 0 or absent for no limit. Needs feature level 5." }
+        byte_rate_limit: { type: integer, format: int64, minimum: 0, description: "Bytes of request and response bodies per second on each node; 0 or absent for no limit. Needs feature level 5." }
         pending: { $ref: "#/components/schemas/Pending" }
     TokenRequest:
       type: object
@@ -2290,7 +2294,7 @@ components:
         grants: { type: array, items: { $ref: "#/components/schemas/Grant" } }
         verbs: { type: array, items: { $ref: "#/components/schemas/Verb" }, description: Every verb that is granted on anything. }
         rate_limit: { type: integer }
-        byte_rate_limit: { type: integer }
+        byte_rate_limit: { type: integer, format: int64 }
     Health:
       type: object
       required: [status]
@@ -2411,8 +2415,8 @@ components:
         name: { type: string }
         partition_key: { $ref: "#/components/schemas/KeyAttribute" }
         sort_key: { $ref: "#/components/schemas/KeyAttribute" }
-        items: { type: integer, description: Absent until every shard has counted them. }
-        bytes: { type: integer, description: "As stored, in one replica." }
+        items: { type: integer, format: int64, description: Absent until every shard has counted them. }
+        bytes: { type: integer, format: int64, description: "As stored, in one replica." }
         state: { enum: [creating, active, deleting] }
         ttl_attribute: { type: string }
         indexes: { type: array, items: { $ref: "#/components/schemas/DynamoIndex" } }
@@ -2425,8 +2429,8 @@ components:
         sort_key: { $ref: "#/components/schemas/KeyAttribute" }
         partition_keys: { type: array, items: { $ref: "#/components/schemas/KeyAttribute" }, description: "Only if a key of the index has several attributes: all of the partition key. partition_key is the first." }
         sort_keys: { type: array, items: { $ref: "#/components/schemas/KeyAttribute" }, description: The same for the sort key. }
-        items: { type: integer, description: Absent until every shard has counted them. }
-        bytes: { type: integer, description: "As stored, in one replica." }
+        items: { type: integer, format: int64, description: Absent until every shard has counted them. }
+        bytes: { type: integer, format: int64, description: "As stored, in one replica." }
         state: { enum: [creating, active] }
         local: { type: boolean }
     SecondaryIndex:
@@ -2456,7 +2460,10 @@ components:
           description: For each dotted path, a value or operators. All must hold, and one element of an array must satisfy all of a path's comparisons.
           additionalProperties:
             oneOf:
-              - { $ref: "#/components/schemas/Scalar" }
+              - { type: string }
+              - { type: number }
+              - { type: boolean }
+              - { type: "null" }
               - type: object
                 properties:
                   eq: { $ref: "#/components/schemas/Scalar" }
@@ -2469,7 +2476,7 @@ components:
                   ne: { $ref: "#/components/schemas/Scalar" }
                   exists: { type: boolean }
                   element: { type: object, additionalProperties: true, description: "Conditions as in where, which one object at the path must satisfy." }
-              - { type: array, items: { type: object, additionalProperties: true }, description: "Only for the names any and all: conditions as in where, of which one or each must hold." }
+              - { type: array, items: { type: object }, description: "Only for the names any and all: conditions as in where, of which one or each must hold." }
         prefix: { type: string, description: "A key prefix. An index with a delimiter requires one that ends with it; other indexes reject it." }
         reverse: { type: boolean }
         limit: { type: integer, minimum: 1, maximum: 10000, description: "Default 100, or all for application/x-ndjson." }
@@ -2572,9 +2579,9 @@ components:
               value: { type: [string, number, boolean, "null"], description: A string unless the compare has a field. }
               value_base64: { type: string }
               exists: { type: boolean, description: "For a range, whether it has any key." }
-              number: { type: integer }
+              number: { type: integer, format: int64 }
               decimal: { type: [number, string], description: "Like number, but exact for any stored number." }
-              count: { type: integer, description: The number of keys in the range. }
+              count: { type: integer, format: int64, description: The number of keys in the range. }
               where: *where
         then: &operations
           type: array
@@ -2589,11 +2596,11 @@ components:
               key_base64: { type: string }
               <<: *range
               keys_only: { type: boolean, description: A get of a range returns no values. }
-              value: { type: [string, object, array], description: "An object or array is stored as JSON. For patch, a JSON merge patch or its text." }
+              value: { anyOf: &stored_json [{ type: string }, { type: object }, { type: array, items: {} }], description: "An object or array is stored as JSON. For patch, a JSON merge patch or its text." }
               value_base64: { type: string }
               content_type: { type: string }
               meta: { type: object, additionalProperties: { type: string } }
-              ttl: { oneOf: [{ $ref: "#/components/schemas/Count" }, { const: keep }], description: "As Ouro-TTL. For add, append and patch, it applies only if they create the key, or with renew." }
+              ttl: { oneOf: [{ $ref: "#/components/schemas/Count" }, { type: string, enum: [keep] }], description: "As Ouro-TTL. For add, append and patch, it applies only if they create the key, or with renew." }
               lease: { type: string }
               by: { type: [integer, number, string], description: "A 64-bit signed integer. With decimal, any number or its text." }
               decimal: { type: boolean, description: "An add of exact decimal numbers of up to 38 significant digits." }
@@ -2649,10 +2656,10 @@ components:
         state: { enum: [ok, moving, unavailable, incoming], description: "An incoming shard is taking over half of another one's keys." }
         first_token: { $ref: "#/components/schemas/Hex16", description: "The lowest of its tokens. After growth, shard numbers are not in token order." }
         leader: { type: [string, "null"] }
-        term: { type: [integer, "null"] }
+        term: { type: [integer, "null"], format: int64 }
         voters: { $ref: "#/components/schemas/Names" }
         learners: { $ref: "#/components/schemas/Names" }
-        bytes: { type: [integer, "null"] }
+        bytes: { type: [integer, "null"], format: int64 }
         prepared: { type: [integer, "null"], description: Transactions that hold keys here and await their decision. }
         lagging: { $ref: "#/components/schemas/Names", description: "The voters that are down or behind the leader, in any state." }
     ShardMoves:
@@ -2666,7 +2673,7 @@ components:
           shard: { $ref: "#/components/schemas/Count" }
           to: { $ref: "#/components/schemas/Names" }
           from: { $ref: "#/components/schemas/Names" }
-          bytes: { type: [integer, "null"], description: "The shard's size, if it is known. Null in GET /v1/cluster." }
+          bytes: { type: [integer, "null"], format: int64, description: "The shard's size, if it is known. Null in GET /v1/cluster." }
     Batch:
       type: object
       required: [ops]
@@ -2682,13 +2689,13 @@ components:
               bucket: { type: string }
               key: { type: string }
               key_base64: { type: string }
-              value: { type: [string, object, array], description: "An object or array is stored as written, by default as application/json. It may hold about 25,000 JSON values; send a larger one as a string." }
+              value: { anyOf: *stored_json, description: "An object or array is stored as written, by default as application/json. It may hold about 25,000 JSON values; send a larger one as a string." }
               value_base64: { type: string }
               content_type: { type: string }
               content_type_base64: { type: string }
               meta_base64: { type: string, description: Metadata as a get returned it under this name. }
               context: { type: string }
-              ttl: { oneOf: [{ type: integer }, { const: keep }], description: As Ouro-TTL. }
+              ttl: { oneOf: [{ type: integer }, { type: string, enum: [keep] }], description: As Ouro-TTL. }
               by: { type: [integer, number, string], description: "The amount of an add: a 64-bit signed integer, or its decimal text." }
               decimal: { type: boolean, description: "Strong buckets: by is an exact decimal number." }
               field: { type: string, description: As the parameter of an add. }
@@ -2706,7 +2713,7 @@ components:
       type: object
       properties: &properties
         n: { type: integer, minimum: 1, description: Replicas of each key. }
-        r: &quorum { oneOf: [{ const: quorum }, { type: integer, minimum: 1 }], description: "quorum is a majority of the existing replicas." }
+        r: &quorum { oneOf: [{ type: string, enum: [quorum] }, { type: integer, minimum: 1 }], description: "quorum is a majority of the existing replicas." }
         w: *quorum
         pr: { type: integer, minimum: 0 }
         pw: { type: integer, minimum: 0 }
@@ -2725,7 +2732,7 @@ components:
         ttl: { type: integer, minimum: 0, description: "The TTL in seconds of writes without Ouro-TTL; 0 means no expiry." }
         siblings_max: { type: integer, minimum: 1 }
         value_max: { type: integer, minimum: 1 }
-        quota: { type: integer, minimum: 0, description: "Bytes of keys and values, beyond which writes that add data get 409 quota_exceeded; 0 for no limit. Reported only if the bucket or the defaults have one. Needs feature level 5." }
+        quota: { type: integer, format: int64, minimum: 0, description: "Bytes of keys and values, beyond which writes that add data get 409 quota_exceeded; 0 for no limit. Reported only if the bucket or the defaults have one. Needs feature level 5." }
         placement: { type: string, description: "A delimiter, such as /. Keys that are equal up to it are stored together, in order. Can change only while the bucket is empty. Responses omit it below feature level 3." }
         regions: { type: [string, "null"], description: "Replicas by region, such as eu:3,us:3; n is their sum. Empty or null: the default regions if n is the default, and otherwise n replicas in the first region. Responses have regions, scope and home only in a cluster with regions." }
         default_regions: { type: string, description: "Where a bucket without regions is stored, if the defaults have regions. Ignored in a request." }
@@ -2763,7 +2770,7 @@ components:
         bucket: { type: string }
         from: { type: string }
         to: { type: string }
-        crossings: { type: array, description: The bytes that are copied between regions., items: { type: object, properties: { from: { type: string }, to: { type: string }, bytes: { type: [integer, "null"] } } } }
+        crossings: { type: array, description: The bytes that are copied between regions., items: { type: object, properties: { from: { type: string }, to: { type: string }, bytes: { type: [integer, "null"], format: int64 } } } }
         metadata: { type: object, properties: { votes: { type: object, additionalProperties: { type: integer } }, majority: { type: [string, "null"] } } }
         warnings: { type: array, items: { type: string } }
     Buckets:
@@ -2891,7 +2898,7 @@ components:
         bucket: { type: string }
         key: { type: string, description: "Empty if the request names none. For a DynamoDB Query or Scan, the table and a slash." }
         key_base64: { type: string, description: Replaces a key that is not UTF-8. }
-        time_us: { type: integer, description: From the arrival of the request until its response was ready. }
+        time_us: { type: integer, format: int64, description: From the arrival of the request until its response was ready. }
         outcome: { type: string, description: "ok, refused, unavailable, timeout, overloaded or failed." }
         method: { type: string }
         route: { type: string, description: "Such as /v1/query/{bucket} or /v1/batch." }
@@ -2899,10 +2906,10 @@ components:
         status: { type: integer }
         index: { type: string }
         fields: { type: array, items: { type: string }, description: Up to 16 fields that a query tested. }
-        examined: { type: integer, description: The keys that a scan or query read. }
+        examined: { type: integer, format: int64, description: The keys that a scan or query read. }
         operations: { type: integer, description: "The operations of a batch or the keys of a transaction, if there are several." }
-        request_bytes: { type: integer }
-        response_bytes: { type: integer, description: Before compression. }
+        request_bytes: { type: integer, format: int64 }
+        response_bytes: { type: integer, format: int64, description: Before compression. }
         address: { type: string, description: The client's address and port. }
         user: { type: string }
         user_agent: { type: string }
@@ -2922,7 +2929,7 @@ components:
         sentence: { type: string }
         total: { $ref: "#/components/schemas/Count" }
         current: { $ref: "#/components/schemas/Count", description: The partitions whose replicas are all current. }
-        unavailable: { type: array, items: { type: integer }, description: The partitions in which some requests can fail. A corrupt file counts for all arcs of its node. }
+        unavailable: { type: array, items: { type: integer, format: int64 }, description: The partitions in which some requests can fail. A corrupt file counts for all arcs of its node. }
         replicas:
           description: The replicas that are not current, by node and state.
           type: array
@@ -2932,7 +2939,7 @@ components:
             properties:
               node: { type: string }
               state: { enum: [moving, unknown, behind, rebuilding, down] }
-              partitions: { type: array, items: { type: integer } }
+              partitions: { type: array, items: { type: integer, format: int64 } }
     Overview:
       type: object
       additionalProperties: true

@@ -6,6 +6,8 @@ import shlex
 import servers
 
 METHODS = ("get", "head", "put", "post", "patch", "delete")
+# What a boolean parameter accepts. tests/integration/contract_test.py sends each to every such parameter.
+BOOLEAN_SPELLINGS = ("0", "1", "false", "true")
 # Labels whose values are a fixed vocabulary that alerts and dashboards select by.
 ENUM_LABELS = ("cause", "certificate", "code", "db", "direction", "limit", "log", "mode", "op", "outcome", "port",
                "reason", "stage", "state")
@@ -40,7 +42,9 @@ class OpenApi:
             if parameter["in"] != "path":
                 place = f"{prefix} {parameter['in']} {parameter['name']}"
                 yield place if parameter.get("required") else f"{place} optional"
-                yield from (f"{place} = {value}" for value in parameter["schema"].get("enum", []))
+                schema = parameter["schema"]
+                values = BOOLEAN_SPELLINGS if schema.get("type") == "boolean" else schema.get("enum", [])
+                yield from (f"{place} = {value}" for value in values)
         body = self.resolve(operation.get("requestBody", {}))
         for content in body.get("content", {}).values():
             yield from self.schema_facts(f"{prefix} body ", content.get("schema", {}), True)
@@ -63,6 +67,8 @@ class OpenApi:
         types = schema.get("type", [])
         yield from (f"{path} {name}" for name in ([types] if isinstance(types, str) else types))
         values = [schema["const"]] if "const" in schema else schema.get("enum", [])
+        if is_request and types == "boolean" and not values:
+            values = [False, True]
         yield from (f"{path} = {value}" for value in values)
         if "items" in schema:
             yield from self.schema_facts(f"{path}[]", schema["items"], is_request)

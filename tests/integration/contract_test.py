@@ -42,6 +42,29 @@ class Contract(ClusterTest):
                 elif method != "HEAD":
                     self.assertEqual(answer.json()["code"], "bad_parameter")
 
+    def test_every_boolean_parameter_takes_words_and_digits(self):
+        shared = self.contract["components"]["parameters"]
+        flags = [(path, method, parameter["name"])
+                 for path, method, operation in self.operations() if method != "HEAD"
+                 for each in operation.get("parameters", [])
+                 for parameter in [shared[each["$ref"].split("/")[-1]] if "$ref" in each else each]
+                 if parameter["in"] == "query" and parameter["schema"].get("type") == "boolean"]
+        self.assertGreater(len(flags), 20)
+        self.node.ask("PUT", "/v1/buckets/flags-strong", document({"conflict": "strong", "watch": True}))
+        cluster.wait_until(lambda: self.node.get("k", "flags-strong").status == 404, 60, "the bucket has a leader")
+        for path, method, name in flags:
+            bucket = "flags-strong" if name in ("renew", "decimal") or "watch" in path else "flags"
+            target = path.format(bucket=bucket, key="k", name="i") + "?"
+            if "watch" in path:
+                target += "feed=longpoll&timeout=1&"
+            if method == "POST" and path.endswith("{key}"):
+                target += "add=1&"
+            body = b"{}" if method == "PATCH" or "query" in path else None
+            for value in "0", "1", "false", "true", "perhaps":
+                with self.subTest(method=method, path=path, name=name, value=value):
+                    answer = self.node.ask(method, f"{target}{name}={value}", body)
+                    self.assertEqual(f"{name} must be".encode() in answer.body, value == "perhaps", answer)
+
     def test_buckets_are_configured_changed_and_dropped(self):
         ask = self.node.ask
         made = ask("PUT", "/v1/buckets/fast", document({"w": 1, "conflict": "lww"}), JSON)

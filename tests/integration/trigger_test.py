@@ -61,7 +61,7 @@ class TriggerTest(DynamoDBTest):
         self.addCleanup(self.handler.server_close)
         self.addCleanup(self.handler.shutdown)
         self.port, self.flags = self.handler.server_port, self.cluster.cli_flags()
-        self.source = self.table(**stream())
+        self.bucket, self.source = "dynamodb", self.table(**stream())
 
     def ouro(self, *words):
         done = run_ouro(*words, *self.cluster.cli_flags())
@@ -74,6 +74,7 @@ class TriggerTest(DynamoDBTest):
         resource = connect(self.cluster.nodes[-1].port, path=f"/v1/dynamodb/{name}")
         self.addCleanup(resource.meta.client.close)
         self.source = create_table(resource, "orders", {"id": "S"}, **stream())
+        self.bucket = name
         self.flags += ["--bucket", name]
 
     def spawn(self, *words):
@@ -135,7 +136,8 @@ class TriggerTest(DynamoDBTest):
         return int(sample[1]) if sample else -1
 
     def letter_keys(self, bucket="triggers"):
-        return self.ouro("scan", bucket, "--prefix", f"dynamodb/{self.source.name}/test/dead/").decode().split()
+        prefix = f"{self.bucket}/{self.source.name}/test/dead/"
+        return self.ouro("scan", bucket, "--prefix", prefix).decode().split()
 
 
 class Delivery(TriggerTest):

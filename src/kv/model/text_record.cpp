@@ -63,7 +63,7 @@ bool is_original_root(const Sibling& entry) {
 }
 
 /// The entries by path, if each is one member of the document's text and all expire together.
-std::optional<DocumentFields> members_of(const std::vector<Sibling>& live) {
+[[gnu::flatten]] std::optional<DocumentFields> members_of(const std::vector<Sibling>& live) {
   if (live.size() < 2 || live.front().kind != EntryKind::field) return std::nullopt;
   DocumentFields fields;
   fields.reserve(live.size());
@@ -129,7 +129,8 @@ void read_field_row(Reader& reader, StrictReader& strict, FieldRow& row) {
 }
 
 /// The sizes of the leaves in the order of the text, then a row for each field in that of `live`.
-std::string encode_field_table(const std::vector<Sibling>& live, const DocumentFields& fields) {
+[[gnu::flatten]] std::string encode_field_table(const std::vector<Sibling>& live,
+                                                const DocumentFields& fields) {
   std::vector<std::size_t> places(live.size());
   std::string sizes;
   for (std::size_t place = 1; place < fields.size(); ++place) {
@@ -193,7 +194,8 @@ std::optional<SharedBytes> encode_text_record(const std::vector<Sibling>& live,
 }
 
 /// The rows of all entries by dot. The root's has the place 0.
-Result<std::vector<FieldRow>> read_field_rows(const TextRecordParts& parts, const Sibling& root) {
+[[gnu::flatten]] Result<std::vector<FieldRow>> read_field_rows(const TextRecordParts& parts,
+                                                               const Sibling& root) {
   Reader reader(parts.table);
   StrictReader strict(reader);
   std::vector<FieldRow> rows;
@@ -263,7 +265,8 @@ struct FieldValues {
   std::vector<std::size_t> ends = {0};  ///< By place.
 };
 
-std::optional<FieldValues> read_field_values(const TextRecordParts& parts, std::size_t count) {
+[[gnu::flatten]] std::optional<FieldValues> read_field_values(const TextRecordParts& parts,
+                                                              std::size_t count) {
   Reader sizes(Reader(parts.table).sized());
   std::string_view text = parts.text;
   FieldValues values;
@@ -325,7 +328,7 @@ struct ParsedText {
   FieldValues values;
 };
 
-Result<ParsedText> parse_text_record(const SharedBytes& record) {
+[[gnu::noinline]] Result<ParsedText> parse_text_record(const SharedBytes& record) {
   const Result<TextRecordParts> parts = split_text_record(record);
   if (!parts) return parts.error();
   Result<Object> root = read_root(record, *parts, Histories::checked);
@@ -362,7 +365,7 @@ TextRecordParts parts_of_folded(const Sibling& root) {
   return parts_of_text_record(root.value, head, ok);
 }
 
-std::vector<FieldRow> rows_of_folded(const Sibling& root) {
+[[gnu::noinline]] std::vector<FieldRow> rows_of_folded(const Sibling& root) {
   Result<std::vector<FieldRow>> rows = read_field_rows(parts_of_folded(root), root);
   check(rows.has_value());
   return std::move(*rows);
@@ -381,7 +384,7 @@ Result<TextRecordParts> split_text_record(std::string_view record) {
   return parts;
 }
 
-Result<Object> decode_text_record(const SharedBytes& record) {
+[[gnu::flatten]] Result<Object> decode_text_record(const SharedBytes& record) {
   Result<ParsedText> parsed = parse_text_record(record);
   if (!parsed) return parsed.error();
   const SharedBytes values(std::move(parsed->values.bytes));
@@ -457,7 +460,8 @@ std::vector<SharedBytes> stored_record(const Object& object, const SharedBytes& 
   return record_pieces(head, object.live);
 }
 
-std::optional<Change> merge_folded(Object& local, DotSet& seen, const Frame& frame) {
+[[gnu::flatten]] std::optional<Change> merge_folded(Object& local, DotSet& seen,
+                                                    const Frame& frame) {
   if (!is_folded(local.live) || !is_folded(frame.live) || !local.rest.empty()) return std::nullopt;
   const Sibling& old_root = local.live.front();
   const Sibling& new_root = frame.live.front();

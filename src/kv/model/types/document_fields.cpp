@@ -50,14 +50,14 @@ DocumentField field_of(std::string_view bytes, const Sibling* entry) {
   return {path, path.empty() ? std::string_view() : reader.rest(), entry};
 }
 
-void sort_by_path(DocumentFields& fields) {
+[[gnu::flatten]] void sort_by_path(DocumentFields& fields) {
   std::ranges::sort(fields, [](const DocumentField& a, const DocumentField& b) {
     const int order = a.path.compare(b.path);
     return order != 0 ? order < 0 : a.is_leaf() && !b.is_leaf();
   });
 }
 
-std::string text_of_fields(const DocumentFields& fields) {
+[[gnu::flatten]] std::string text_of_fields(const DocumentFields& fields) {
   if (fields.empty()) return {};
   std::size_t size = 0;
   for (const DocumentField& field : fields) size += field.path.size() + field.text.size() + 4;
@@ -93,8 +93,8 @@ bool written_later(const Sibling& a, const Sibling& b) {
          std::tuple(b.stamp, source_of(b).dot, b.dot);
 }
 
-DocumentFields visible_fields(const std::vector<Sibling>& live, const DotSet& replaced,
-                              std::uint64_t now) {
+[[gnu::flatten]] DocumentFields visible_fields(const std::vector<Sibling>& live,
+                                               const DotSet& replaced, std::uint64_t now) {
   DocumentFields fields;
   fields.reserve(live.size());
   ExpiryLimits limits(live);

@@ -36,7 +36,7 @@ DocumentHistory read_history_head(Reader& reader) {
 
 /// A clock that is catching up can have thousands of intervals. Then those with the writes of
 /// `live` are kept, and the longest others. Filling the gaps would remove concurrent writes.
-std::string encode_seen(const DotSet& seen, const std::vector<Sibling>& live) {
+[[gnu::flatten]] std::string encode_seen(const DotSet& seen, const std::vector<Sibling>& live) {
   constexpr std::size_t intervals_max = 128;
   std::vector<Interval> intervals(seen.intervals().begin(), seen.intervals().end());
   if (intervals.size() > intervals_max) {
@@ -212,10 +212,12 @@ bool Removal::had_seen(const Dot& dot) const {
   return false;
 }
 
-std::optional<DocumentHistory> decode_history(std::string_view bytes) {
+[[gnu::flatten]] std::optional<DocumentHistory> decode_history(std::string_view bytes) {
   if (bytes.empty()) return DocumentHistory();
   Reader reader(bytes);
   DocumentHistory history = read_history_head(reader);
+  constexpr std::size_t usual_removal_size = 32;
+  history.removals.reserve(reader.rest().size() / usual_removal_size);
   while (reader.ok() && !reader.finished()) {
     Removal& removal = history.removals.emplace_back();
     removal.write = read_write_id(reader);
@@ -310,7 +312,8 @@ SharedBytes next_history(const std::vector<Sibling>& live, const DotSet& replace
     put_fixed(change, change_hash(heir.path, PathChange::inherited));
     removals.push_back({source_of(*heir.entry), time, seen, change});
   }
-  std::ranges::stable_sort(removals, std::greater<>(), removal_key);
+  if (!std::ranges::is_sorted(removals, std::greater<>(), removal_key))
+    std::ranges::stable_sort(removals, std::greater<>(), removal_key);
   const auto droppable = removals.begin() + count_needed_removals(removals, live, update);
   const std::size_t kept_bytes = update.stable != nullptr ? update.stable->kept_bytes : 0;
   std::vector<std::uint64_t> kept;

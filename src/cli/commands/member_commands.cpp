@@ -85,8 +85,7 @@ int change_members(const MemberArguments& arguments, const char* change) {
 }
 
 int list_members(const MemberArguments& arguments) {
-  Request request = key_request(arguments, "GET");
-  request.fields.emplace_back("Ouro-Type", "set");
+  const Request request = key_request(arguments, "GET");
   return with_client(arguments.reach, request, [&](client::Client& client) -> int {
     std::uint64_t printed = 0;
     bool written = true;

@@ -32,9 +32,10 @@ Result<client::Answer> for_each_member(client::Client& client, const Reach& reac
                                        const std::function<bool(const std::string&)>& each) {
   BatchClient pages(client, reach.timeout_ms);
   while (true) {
-    Result<client::Answer> answer = pages.send({.target = pager.target(first_target)});
+    Result<client::Answer> answer =
+        pages.send({"GET", pager.target(first_target), {{"Ouro-Type", "set"}}});
     if (!answer) return answer;
-    // Other buckets respond with the key's value, which can look like a page.
+    // A node that ignores Ouro-Type responds with the key's value, which can look like a page.
     const bool was_read = answer->status < 400 || answer->status == 404;
     if (was_read && bucket_type_of(*answer) != "set") {
       answer->status = 409;

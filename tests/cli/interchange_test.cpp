@@ -435,6 +435,7 @@ TEST_CASE("the columns of a table without a header are named by an option") {
                                             {"Key,Value\na,1\n", "pass --header-line 1"}})
     check_contains(parse(text, options).error, expected);
   check_contains(parse("a,1\n").error, "--columns");
+  check_contains(parse("Title,\na,1\n", options).warnings, "if it is a title");
   options.header_line = 2;
   options.columns = {"value", "", "key"};
   CHECK(parse("Title\nx,y,z\n1,skipped,a\n", options).pairs == "a=1;");

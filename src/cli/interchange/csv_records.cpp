@@ -67,6 +67,7 @@ class CsvRecordReader final : public RecordReader {
         builder_.warn_once(row->line,
                            "this row follows a blank one and is read as a record; if the header is "
                            "here or below, pass --header-line");
+      if (std::exchange(may_begin_with_title_, false)) warn_about_title(*row);
       const Status valid = check_row(*row);
       if (!dialect_.comments && row->cells.front().starts_with(valid ? "# " : "#"))
         builder_.warn_once(
@@ -171,6 +172,13 @@ class CsvRecordReader final : public RecordReader {
     return line_error(row.line,
                       fmt::format("column {} is {}; expected {}", quoted_excerpt(titles_[index]),
                                   quoted_excerpt(row.cells[index]), expected.message));
+  }
+
+  void warn_about_title(const CsvRow& row) {
+    if (std::all_of(row.cells.begin() + 1, row.cells.end(), is_blank_cell))
+      builder_.warn_once(row.line,
+                         "this line is read as a record; if it is a title, pass --header-line with "
+                         "the last line to skip");
   }
 
   void warn_about_totals(const CsvRow& row) {
@@ -314,6 +322,7 @@ class CsvRecordReader final : public RecordReader {
   const CsvDialect dialect_;
   NumberReader numbers_;
   bool looked_ahead_ = false, surveyed_ = false;
+  bool may_begin_with_title_ = options_.columns.size() > 1;
   std::vector<std::string> titles_;  // as written
   std::vector<std::string> names_;   // as the builder knows them
   std::vector<Column> columns_;

@@ -155,13 +155,13 @@ void read_field_row(Reader& reader, StrictReader& strict, FieldRow& row) {
 std::size_t size_as_entries(const std::vector<Sibling>& live, const Sibling& root) {
   constexpr std::size_t fixed = 15;  // the stamp and seven numbers
   std::size_t size = 0;
-  WriteId last = root.source;
+  WriteId last;
   for (const Sibling& entry : live) {
+    const bool has_source = std::exchange(last, entry.source) != entry.source;
     if (&entry == &root) continue;
     size += fixed + varint_size(to_integer(entry.dot.actor.node)) +
             varint_size(entry.dot.actor.boot) + varint_size(entry.dot.counter) + entry.value.size();
-    if (std::exchange(last, entry.source) != entry.source && entry.source.request)
-      size += sizeof(RequestId);
+    if (has_source && last.request && last != root.source) size += sizeof(RequestId);
   }
   return size;
 }

@@ -52,14 +52,20 @@ class Contract(ClusterTest):
         self.assertGreater(len(flags), 20)
         self.node.ask("PUT", "/v1/buckets/flags-strong", document({"conflict": "strong", "watch": True}))
         cluster.wait_until(lambda: self.node.get("k", "flags-strong").status == 404, 60, "the bucket has a leader")
+        for kind in "document", "counter":
+            self.node.ask("PUT", f"/v1/buckets/flags-{kind}", document({"type": kind}))
         for path, method, name in flags:
-            bucket = "flags-strong" if name in ("renew", "decimal") or "watch" in path else "flags"
+            bucket = "flags"
+            if name == "decimal" or "watch" in path:
+                bucket = "flags-strong"
+            elif path.endswith("{key}"):
+                bucket = "flags-counter" if method == "POST" else "flags-document"
             target = path.format(bucket=bucket, key="k", name="i") + "?"
             if "watch" in path:
                 target += "feed=longpoll&timeout=1&"
             if method == "POST" and path.endswith("{key}"):
                 target += "add=1&"
-            body = b"{}" if method == "PATCH" or "query" in path else None
+            body = b"{}" if method in ("PUT", "PATCH") or "query" in path else None
             for value in "0", "1", "false", "true", "perhaps":
                 with self.subTest(method=method, path=path, name=name, value=value):
                     answer = self.node.ask(method, f"{target}{name}={value}", body)

@@ -5,7 +5,7 @@ import re
 import unittest
 
 import servers
-from dynamodb_calls import call, create_table, definition, headers_of, index, items, key_schema
+from dynamodb_calls import call, create_table, definition, headers_of, index, key_schema
 from golden_cluster import golden_servers
 from golden_tables import ENCRYPTED_TABLE
 from releases import V0_2_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0
@@ -173,21 +173,21 @@ class Level7(IdentityRow, unittest.TestCase):
         nodes = golden_servers(V0_7_0, self.addCleanup)
         servers.start(nodes, servers.CURRENT)
         servers.wait_until_connected(nodes)
-        servers.wait_until_available(nodes, "dynamodb")
+        servers.wait_until_available(nodes, "dynamodb", scan="prefix=empty")
         node, reason = nodes[0], b"several attributes in a key needs feature level 8"
         update = {"TableName": "empty", "AttributeDefinitions": table["AttributeDefinitions"],
                   "GlobalSecondaryIndexUpdates": [{"Create": composite}]}
         for operation, request in (("CreateTable", table), ("UpdateTable", update)):
             self.assertIn(reason, node.ask("POST", "/", json.dumps(request), headers_of(operation)).body)
-        restore = "backup", "restore", source.root / "backups", "--yes"
-        before = call(node, "ListTables"), items(node, "Scan", TableName="orders")
+        restore = "backup", "restore", source.root / "backups", "--bucket", "dynamodb", "--as", "helpdesk"
         self.assertIn(reason, node.command(*restore).stderr)
-        self.assertEqual((call(node, "ListTables"), items(node, "Scan", TableName="orders")), before)
+        self.assertFalse(node.call("GET", "/v1/buckets/helpdesk")["configured"])
 
         servers.raise_feature_level(nodes, 8)
         call(node, "UpdateTable", **update)
-        servers.output_of(node.command(*restore, "--table", "tickets"))
-        self.assertEqual(items(node, "Scan", TableName="tickets", IndexName="composite"), [item])
+        servers.output_of(node.command(*restore))
+        scan = json.dumps({"TableName": "tickets", "IndexName": "composite"})
+        self.assertEqual(node.ask("POST", "/v1/dynamodb/helpdesk", scan, headers_of("Scan")).json()["Items"], [item])
 
 
 if __name__ == "__main__":

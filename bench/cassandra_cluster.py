@@ -5,7 +5,7 @@
         cluster.nodes[0].kill()
         cluster.nodes[0].start()
 
-docs/benchmarks-ring.md gives the reasons for the settings."""
+bench/results.md gives the reasons for the settings."""
 import contextlib
 import ctypes.util
 import dataclasses

@@ -4,7 +4,7 @@
     bench/cold.py OLD/ouro build/ouro    on a model of a cloud disk; exit code 1 if the last misses a target
     bench/cold.py --real build/ouro      on the real disk in a cgroup, beside the model of that disk and MongoDB
 
-docs/benchmarks.md describes the method."""
+bench/results.md describes the method."""
 import argparse
 import contextlib
 import math
@@ -132,9 +132,10 @@ def print_targets(results: dict[str, Results], judged: int) -> bool:
     for title, least, most, figure in targets:
         values = [figure(each) for each in results.values()]
         met.append(all(least <= value <= most for value in values[-judged:]))
-        limit = f"At least {least}" if least else f"At most {most}"
-        rows.append([title, *map(cell, values), limit if met[-1] else f"{limit}: missed"])
-    print("\n" + table(["Measurement", *results, "Target"], rows))
+        rows.append([title, *(cell(value) if least <= value <= most else f"**{cell(value)}**" for value in values)])
+        if not met[-1]:
+            print(f"{title}: must be {f'at least {least}' if least else f'at most {most}'}", file=sys.stderr)
+    print("\n" + table(["Measurement", *results], rows))
     return all(met)
 
 

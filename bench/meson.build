@@ -73,6 +73,7 @@ if get_option('b_sanitize') == 'none'  # Python cannot load a sanitized library
 endif
 
 test('outage_ledger_test', python, args: ['-B', files('outage_ledger_test.py')], suite: 'bench')
+test('report_test', python, args: ['-B', files('report_test.py')], suite: 'bench')
 
 # Measurements to run by hand, see the first lines of each source.
 if get_option('bench')

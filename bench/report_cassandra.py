@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 import cassandra_cluster
 import ycsb_driver
 import ycsb_stores
-from report_markdown import number, spread, table
+from report_markdown import number, speed, spread, table
 from report_result import Result
 from report_section import CASSANDRA, OURO, Peer, Section
 from ycsb_driver import Driver, Run
@@ -25,7 +25,7 @@ from ycsb_stores import Store
 STORES = {"documents": "Ouro, documents", "plain": "Ouro, plain", "cassandra": "Cassandra"}
 DURABILITIES = {"disk": "synced", "os": "not synced"}
 # Those that insert come last. Cassandra cannot scan in key order.
-WORKLOADS = {"a": "A", "b": "B", "c": "C", "f": "F", "d": "D", "e": "E", "e-key": "E by key"}
+WORKLOADS = {"a": "A", "b": "B", "c": "C", "f": "F", "put": "PUT", "d": "D", "e": "E", "e-key": "E by key"}
 SERVE_NAMES = {"documents": "eventual", "plain": "plain"}  # in bench/serve, which scans in key order
 SERVE_WORKLOADS = {"a": "a", "b": "b", "c": "c", "d": "d", "e-key": "e", "f": "f"}
 RECORDS = 100_000
@@ -56,8 +56,12 @@ def heap_mib(result: Result) -> int:
     return min(max(result.scaled(2048), 512), 4096)
 
 
+def mix_of(workload: str) -> str:
+    return workload.removesuffix("-key")
+
+
 def properties_of(workload: str) -> dict[str, object]:
-    return {**ycsb_driver.WORKLOADS[workload[0]], "order": "token" if workload == "e" else "key"}
+    return {**ycsb_driver.WORKLOADS[mix_of(workload)], "order": "token" if workload == "e" else "key"}
 
 
 class Cost(NamedTuple):
@@ -155,7 +159,7 @@ def measure(result: Result) -> str:
             for name in result.options["stores"]:
                 workloads = result.options["mixes"]
                 if name == "cassandra":  # its E stands for both orders
-                    workloads = list(dict.fromkeys(workload[0] for workload in workloads))
+                    workloads = list(dict.fromkeys(map(mix_of, workloads)))
                 with contextlib.ExitStack() as stack:
                     store = stack.enter_context(
                         ycsb_stores.cassandra(folder, durability, heap_mib(result)) if name == "cassandra"
@@ -175,11 +179,11 @@ def cpu_us(result: Result, name: str) -> float:
     return statistics.fmean(result.samples[f"{name}/cpu_us"], result.samples[f"{name}/served"])
 
 
-def cpu_ratio(result: Result, name: str, base: str, form: str) -> str:
+def cpu_ratio(result: Result, name: str, base: str, form: Callable[[float], str]) -> str:
     if any(f"{each}/cpu_us" not in result.samples for each in (name, base)):
         return "–"
     failed = result.failures(f"{name}/") + result.failures(f"{base}/")
-    return form.format(cpu_us(result, name) / cpu_us(result, base)) + (f" ({failed:,} failed)" if failed else "")
+    return form(cpu_us(result, name) / cpu_us(result, base)) + (f" ({failed:,} failed)" if failed else "")
 
 
 def workload_row(result: Result, name: str) -> list[object]:
@@ -198,25 +202,40 @@ def store_row(result: Result, name: str) -> list[object]:
             f"{result.median(f'{name}/compiler_share'):.0%}"]
 
 
-def tables(result: Result) -> str:
-    workloads = dict(sorted(WORKLOADS.items()))
-    stores = {f"{durability}/{store}": [STORES[store], DURABILITIES[durability].capitalize()]
-              for durability in DURABILITIES for store in STORES if f"{durability}/{store}/used_mib" in result.samples}
-    return "\n\n".join([
-        table(["Work per CPU second, relative to Cassandra", "Writes", *workloads.values()],
-              ([*titles, *(cpu_ratio(result, f"{name.split('/')[0]}/cassandra/{each[0]}", f"{name}/{each}", "{:.1f}×")
-                           for each in workloads)] for name, titles in stores.items() if "cassandra" not in name)),
+def stores_of(result: Result, *durabilities: str) -> dict[str, list[str]]:
+    return {f"{durability}/{store}": [STORES[store], DURABILITIES[durability].capitalize()]
+            for durability in durabilities for store in STORES if f"{durability}/{store}/used_mib" in result.samples}
+
+
+def figures_tables(result: Result, durability: str) -> list[str]:
+    stores = stores_of(result, durability)
+    return [
         table(["Workload", "Store", "Writes", "CPU, µs", "Operations/s", "Read p99, ms", "Write p99, ms", "Failed"],
-              ([title, *titles, *workload_row(result, f"{name}/{each}")] for each, title in workloads.items()
+              ([title, *titles, *workload_row(result, f"{name}/{each}")] for each, title in sorted(WORKLOADS.items())
                for name, titles in stores.items() if f"{name}/{each}/cpu_us" in result.samples)),
         table(["A node of", "Writes", "Memory, MiB", "Without free heap", "Disk after the load, MiB", "At the end",
                "Warm-up", "JIT compilers' share of the CPU"],
-              ([*titles, *store_row(result, name)] for name, titles in stores.items())),
-        table(["Ouro's CPU under `bench/serve`, relative to YCSB", *(workloads[each] for each in SERVE_WORKLOADS)],
-              ([STORES[store], *(cpu_ratio(result, f"serve/{store}/{each}", f"disk/{store}/{each}", "{:.2f}")
+              ([*titles, *store_row(result, name)] for name, titles in stores.items()))]
+
+
+def tables(result: Result) -> str:
+    workloads = dict(sorted(WORKLOADS.items()))
+    return "\n\n".join([
+        table(["Work per CPU second, relative to Cassandra", "Writes", *workloads.values()],
+              ([*titles, *(cpu_ratio(result, f"{name.split('/')[0]}/cassandra/{mix_of(each)}", f"{name}/{each}", speed)
+                           for each in workloads)]
+               for name, titles in stores_of(result, *DURABILITIES).items() if "cassandra" not in name)),
+        *figures_tables(result, "disk")])
+
+
+def details(result: Result) -> str:
+    return "\n\n".join([
+        *figures_tables(result, "os"),
+        table(["Ouro's CPU under `bench/serve`, relative to YCSB", *(WORKLOADS[each] for each in SERVE_WORKLOADS)],
+              ([STORES[store], *(cpu_ratio(result, f"serve/{store}/{each}", f"disk/{store}/{each}", "{:.2f}".format)
                                  for each in SERVE_WORKLOADS)] for store in SERVE_NAMES))])
 
 
 YCSB = Peer("YCSB", "ycsb", "pom.xml", "java_packages | ensure_packages; /usr/bin/python3 -B bench/ycsb_driver.py")
 SECTION = Section(measure, tables, (CASSANDRA, YCSB), add_options=add_options, parts=parts,
-                  seconds_max=lambda result: (1200 + 400 * result.rounds) * max(result.scale, 1))
+                  seconds_max=lambda result: (1500 + 500 * result.rounds) * max(result.scale, 1))

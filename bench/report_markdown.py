@@ -20,6 +20,15 @@ def ratio(result: Result, name: str, base: str) -> str:
     return f"{result.median(name) / result.median(base):.2f}"
 
 
+def is_loss(factor: float) -> bool:
+    return round(factor, 2) < 1
+
+
+def speed(factor: float, form: str = "{}") -> str:
+    """A factor by which Ouro is better, in `form`. A loss is bold, and has a second decimal."""
+    return f"**{form.format(f'{factor:.2f}×')}**" if is_loss(factor) else form.format(f"{factor:.1f}×")
+
+
 def table(head: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
     lines = [" | ".join(map(str, row)) for row in (head, *rows)]
     first, *rest = (f"| {line[0].upper()}{line[1:]} |" for line in lines)

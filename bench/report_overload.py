@@ -20,7 +20,8 @@ from report_section import OURO, Section
 
 GENERATOR = OURO.parent / "bench/overload_load"
 KEY, KEYS, VALUE = "########", 4000, "x" * 100
-CLIENTS, TIMES, TARGET = 3500, 10, 0.7
+CLIENTS, TIMES = 3500, 10
+BOLD_BELOW = 0.7  # of the capacity
 POOLS = (32, 256)  # of clients that wait for each response. The better rate is the capacity
 # Their patience, and the seconds until their queue has settled.
 CLIENT_KINDS = {"patient": (5.0, 6.0), "impatient": (0.4, 3.0)}
@@ -110,10 +111,9 @@ def measure(result: Result) -> str:
 
 
 def tables(result: Result) -> str:
-    """A missed target is bold."""
     def goodput(name: str) -> str:
         share = result.median(f"{name}/succeeded")
-        text = f"{share:.2f}" if share >= TARGET else f"**{share:.2f}**"
+        text = f"{share:.2f}" if share >= BOLD_BELOW else f"**{share:.2f}**"
         return f"{text} of {result.median(f'{name}/sent'):.1f} sent"
 
     def memory(name: str) -> str:

@@ -1,7 +1,5 @@
 """Formats the results of bench/report as Markdown."""
-import re
 from collections.abc import Callable, Mapping
-from typing import NamedTuple
 
 import report_cassandra
 import report_outage
@@ -12,6 +10,7 @@ from dynamodb import RATIOS
 from report_markdown import number, ratio, spread, table
 from report_result import Result
 from report_section import Section
+from report_summary import DETAILS
 
 SHARDS = (1, 4, 16, 64)
 REQUESTS = {"get": "GET", "put": "PUT"}
@@ -21,7 +20,6 @@ INDEX_WORKLOADS = {"query": "query", "build": "index build"}
 ITEM_REQUESTS = {"GetItem": "GetItem", "PutItem": "PutItem"}
 ENGINE_WORKLOADS = {"fillrandom": "put", "get": "get", "get_missing": "get of a missing key",
                     "scan": "scan of ten keys", "durable": "synced put"}
-COLD_REQUESTS = {"GET": "GET", "query": "Query of an index", "page": "Page in key order"}
 HEAVY_LOADS = {"batches": "Batches of 1,000 writes", "hot-key": "A hot key", "scans": "Scans", "values": "8 MB values"}
 
 
@@ -114,7 +112,7 @@ SECTIONS: dict[str, Section] = {
     "overload": report_overload.SECTION,
 }
 TABLES: dict[str, Callable[[Result], str]] = {
-    "ycsb": report_ycsb.tables,
+    "ycsb": report_ycsb.summary,
     "production": lambda result: requests_table(result, "Ouro", "etcd"),
     "types": lambda result: peers_table(result, "CPU, µs", UPDATES, "MongoDB"),
     "strong": strong_table,
@@ -130,103 +128,16 @@ TABLES: dict[str, Callable[[Result], str]] = {
     "engine": lambda result: peers_table(result, "Operations per second", ENGINE_WORKLOADS, "RocksDB", "LevelDB"),
     **{name: section.tables for name, section in SECTIONS.items()},
 }
-# The sections whose commit and machine are stated once, at the top of docs/benchmarks.md.
-COMMON_RUN = [name for name in TABLES if name != "ycsb" and name not in SECTIONS]
+# The tables that a section has in bench/results.md, besides those in the manual.
+DETAILED: dict[str, Callable[[Result], str]] = {"ycsb": report_ycsb.details, "cassandra": report_cassandra.details}
 
 
-class Comparison(NamedTuple):
-    """Ouro beside a peer. The README's table has the first `shown` workloads, and all that are slower."""
-    title: str
-    section: str
-    peer: str
-    workloads: Mapping[str, str]
-    shown: int
-    figure: str = ""
-    is_cost: bool = False
-    own: str = "Ouro"
-
-    def speeds(self, result: Result) -> list[tuple[str, float]]:
-        def speed(name: str) -> float:
-            own, peer = (result.median(f"{each}/{name}{self.figure}") for each in (self.own, self.peer))
-            return peer / own if self.is_cost else own / peer
-        return [(title, speed(name)) for name, title in self.workloads.items()
-                if all(f"{each}/{name}{self.figure}" in result.samples for each in (self.own, self.peer))]
-
-    def measure(self) -> str:
-        return "Speed" if self.workloads is FAILOVER else "Work per CPU second" if self.is_cost else "Throughput"
+def block_names(section: str) -> list[str]:
+    return [section, *([section + DETAILS] if section in DETAILED else [])]
 
 
-RATE = "/ops_per_s"
-FAILOVER = {"failover": "failover"}
-YCSB = {letter: letter.upper() for letter in "abcdef"}
-COMPARISONS = (
-    Comparison("YCSB, eventual buckets", "ycsb", "mongodb_16x", YCSB, 6, "/cpu_us", True, "eventual"),
-    Comparison("YCSB, plain eventual values", "ycsb", "mongodb_16x", YCSB, 0, "/cpu_us", True, "plain"),
-    Comparison("YCSB, strong buckets", "ycsb", "mongodb_16x", YCSB, 6, "/cpu_us", True, "strong"),
-    Comparison("Eventual buckets with TLS and tokens", "production", "etcd", REQUESTS, 0, RATE),
-    Comparison("Counters and sets", "types", "MongoDB", UPDATES, 0, is_cost=True),
-    Comparison("Strong buckets", "strong", "etcd", STRONG_WORKLOADS, 4, RATE),
-    Comparison("Strong buckets of 8 shards", "strong", "etcd", STRONG_WORKLOADS, 0, RATE, own="sharded"),
-    Comparison("Strong buckets", "strong", "etcd", FAILOVER, 0, "/seconds", True),
-    Comparison("Strong buckets of 8 shards", "strong", "etcd", FAILOVER, 0, "/seconds", True, "sharded"),
-    Comparison("Indexes, one node", "indexes", "MongoDB", INDEX_WORKLOADS, 2, is_cost=True),
-    Comparison("DynamoDB API, one node", "dynamodb", "dynalite", ITEM_REQUESTS, 0, is_cost=True),
-    Comparison("Storage engine", "engine", "RocksDB", ENGINE_WORKLOADS, 2),
-    Comparison("Storage engine", "engine", "LevelDB", ENGINE_WORKLOADS, 0),
-)
-
-
-def speed_text(title: str, speed: float) -> str:
-    return f"**{title} {speed:.2f}×**" if round(speed, 2) < 1 else f"{title} {speed:.1f}×"
-
-
-def cold_row(page: str) -> list[str]:
-    """`bench/cold.py --real` needs a cgroup and is run by hand, so its figures come from their table in the page."""
-    figures = []
-    for title, label in COLD_REQUESTS.items():
-        ((own, peer),) = re.findall(rf"^\| {label} \| ([\d,]+) \| [\d,]+ \| ([\d,]+) \|$", page, re.M)
-        figures.append(speed_text(title, int(own.replace(",", "")) / int(peer.replace(",", ""))))
-    return ["Cold data, one node", "MongoDB", "Throughput", ", ".join(figures)]
-
-
-def summary(results: Mapping[str, Result], page: str) -> str:
-    rows = []
-    for each in COMPARISONS:
-        result = results.get(each.section)
-        figures = []
-        for at, (title, speed) in enumerate(each.speeds(result) if result else []):
-            if round(speed, 2) < 1 or at < each.shown:
-                figures.append(speed_text(title, speed))
-        peer = report_ycsb.PEERS.get(each.peer, each.peer)
-        text = ", ".join(figures) or "Not measured"
-        for server, name in ((each.own, "Ouro"), (each.peer, "the peer")):
-            if result and (failed := result.failures(server)):
-                text += f"; {failed:,} requests to {name} failed"
-        if figures or each.shown:
-            rows.append([each.title, peer, each.measure(), text])
-    return table(["Ouro", "Peer", "Measure", "Relative to the peer"], [*rows, cold_row(page)])
-
-
-def run_of(result: Result) -> str:
-    return f"Commit {result.commit}, {result.rounds} round{'s' * (result.rounds > 1)}, on {result.machine}"
-
-
-def provenance(results: Mapping[str, Result]) -> str:
-    runs: dict[str, list[str]] = {}
-    for name, result in results.items():
-        runs.setdefault(run_of(result), []).append(name)
-    if len(runs) > 1:
-        return "\n".join(f"- {run}: {', '.join(names)}." for run, names in runs.items())
-    minutes = sum(result.seconds for result in results.values()) / 60
-    return "".join(f"{run}. The measurements took {minutes:.0f} minutes." for run in runs)
-
-
-def blocks(results: Mapping[str, Result], page: str) -> dict[str, str]:
-    """The text for each pair of markers. `page` is the text of docs/benchmarks.md."""
-    common = {name: results[name] for name in COMMON_RUN} if results.keys() >= set(COMMON_RUN) else {}
-
-    def text(name: str, result: Result) -> str:
-        is_stated = name in common or name == "ycsb"
-        return f"{TABLES[name](result)}\n\n{result.setup}" + ("" if is_stated else f" {run_of(result)}.")
-    return {**({"run": provenance(common)} if common else {}), "summary": summary(results, page),
-            **{name: text(name, result) for name, result in results.items()}}
+def blocks(section: str, result: Result) -> dict[str, str]:
+    """The text for each pair of markers of the section."""
+    run = f"Commit {result.commit}, {result.rounds} round{'s' * (result.rounds > 1)}, on {result.machine}."
+    return {name: f"{(TABLES if name == section else DETAILED)[section](result)}\n\n{result.setup} {run}"
+            for name in block_names(section)}

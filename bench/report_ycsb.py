@@ -3,7 +3,7 @@ import argparse
 import math
 from typing import Any
 
-from report_markdown import number, spread, table
+from report_markdown import number, speed, spread, table
 from report_plot import Chart, svg
 from report_result import Result
 
@@ -72,7 +72,7 @@ def efficiency(result: Result, server: str, peer: str, letter: str) -> str:
     factor = result.median(f"{peer}/{letter}/cpu_us") / result.median(f"{server}/{letter}/cpu_us")
     failures = [f" ({failed:,} failed on {product})" for name, product in ((server, "Ouro"), (peer, "MongoDB"))
                 if (failed := result.failures(f"{name}/{letter}/"))]
-    return f"{factor:.1f}×" + "".join(failures)
+    return speed(factor) + "".join(failures)
 
 
 def summary(result: Result) -> str:
@@ -81,7 +81,7 @@ def summary(result: Result) -> str:
                   for peer, title in PEERS.items() for server in BUCKETS))
 
 
-def tables(result: Result) -> str:
+def details(result: Result) -> str:
     def milliseconds(name: str, *figures: str) -> list[str]:
         return [number(result.median(f"{name}/{figure}_us") / 1000) for figure in figures]
 
@@ -98,7 +98,7 @@ def tables(result: Result) -> str:
                 tail(f"{name}/tail/loop_wait"), tail(f"{name}/tail/machine/idle"),
                 number(max(result.samples[f"{name}/series/disk_ratio"])), result.failures(name)]
 
-    parts = [summary(result), table(
+    parts = [table(
         ["Workload", "Server", "Operations/s", "CPU, µs", "p50, ms", "p99, ms", "A node's peak MiB", "Failed"],
         ([letter, title, *closed_loop(f"{server}/{letter}")]
          for letter in "abcdef" for server, title in servers_with(result, f"{letter}/cpu_us").items()))]
@@ -107,8 +107,8 @@ def tables(result: Result) -> str:
                             "Slowest 1%: a loop's wait for a core", "Slowest 1%: idle cores",
                             "Peak disk / live data", "Failed"],
                            ([title, *sustained(f"{server}/sustained")] for server, title in servers.items())))
-        parts.append(f"![Throughput, p99 and disk use during the sustained run]({PLOT})")
-    return "\n\n".join([*parts, f"Commit {result.commit}, {result.rounds} rounds, on {result.machine}."])
+        parts.append(f"![Throughput, p99 and disk use during the sustained run](../docs/{PLOT})")
+    return "\n\n".join(parts)
 
 
 def plot(result: Result) -> str:

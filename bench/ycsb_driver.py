@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from cassandra_cluster import ROOT, maven_jars
 
 THREADS = 64
-# As in YCSB's files workloada to workloadf, which its jar lacks.
+# As in YCSB's files workloada to workloadf, which its jar lacks. `put` is our own, and overwrites whole records.
 WORKLOADS: dict[str, dict[str, object]] = {
     "a": {"readproportion": 0.5, "updateproportion": 0.5},
     "b": {"readproportion": 0.95, "updateproportion": 0.05},
@@ -18,6 +18,7 @@ WORKLOADS: dict[str, dict[str, object]] = {
     "d": {"readproportion": 0.95, "insertproportion": 0.05, "requestdistribution": "latest"},
     "e": {"scanproportion": 0.95, "insertproportion": 0.05, "maxscanlength": 100},
     "f": {"readproportion": 0.5, "readmodifywriteproportion": 0.5},
+    "put": {"updateproportion": 1, "writeallfields": "true"},
 }
 COMMON = {"readproportion": 0, "updateproportion": 0, "requestdistribution": "zipfian", "threadcount": THREADS}
 

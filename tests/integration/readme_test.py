@@ -148,6 +148,11 @@ class Readme(unittest.TestCase):
         self.assertGreater(self.run_examples(README.read_text()), 0)
         self.assertGreater(self.run_examples(TUTORIAL.read_text()), 5)
 
+    def test_the_ring_path_needs_no_other_user_page(self) -> None:
+        names = re.findall(r"^\d\. .*\(using/(.*)\)$", (ROOT / "docs" / "README.md").read_text(), re.M)
+        self.start_demo()
+        self.assertGreater(sum(self.run_examples((USING / name).read_text()) for name in names), 20)
+
     def test_the_user_pages_work_in_order_on_one_cluster(self):
         self.assertCountEqual(user_pages(), USING.glob("*.md"))
         self.start_demo()

@@ -103,8 +103,8 @@ TEST_CASE("later commands and optional fields keep their bytes") {
   command(RecordFollower{FollowerRecord{"d", 4, {{"b", {1, 2, 3}}}}},
           "142 3601016f6301016404010162010203/ 0 1");
   command(ReportEncryption{NodeId(2), 7, true}, "142 3701016f6302070000000000000001/ 0 1");
-  command(RecordTrigger{{"b", "k", 3, 4}, true}, "142 3801016f630162016b030401/ 0 1");
-  command(RecordTrigger{{"b", "k", 3, 4, 5}}, "142 3801016f630162016b03040005/ 0 1");
+  command(RecordTrigger{{"b", "k", 3, 4}, true}, "142 3801016f630162016b030401/ 0 2");
+  command(RecordTrigger{{"b", "k", 3, 4, 5}}, "142 3801016f630162016b03040005/ 1 1");
   command(Settled{NodeId(2), 300}, "142 2901016f6302ac02/ 0 1");
   command(SetFallbackNodes{FallbackNodes::n}, "142 2a01016f6301/ 0 1");
   command(ReplaceBucket{"b", 7, properties()},

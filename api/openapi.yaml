@@ -1811,6 +1811,14 @@ paths:
                         stored_bytes: { type: integer, format: int64, description: Of a bucket that has been measured. }
                         quota: { type: integer, format: int64 }
                   users: *usage
+                  stored:
+                    type: object
+                    description: The estimated size of all buckets, uncompressed, with each key counted once. From release 0.8.0.
+                    required: [bytes, partial]
+                    properties:
+                      keys: { type: integer, format: int64, description: Absent while a node runs an older release. }
+                      bytes: { type: integer, format: int64 }
+                      partial: { type: boolean, description: "A node did not report, or a part of a bucket has not been measured yet." }
                   partial: { type: boolean, description: A node did not report. }
         4XX: { $ref: "#/components/responses/Problem" }
   /v1/workers:

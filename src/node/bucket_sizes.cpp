@@ -144,7 +144,7 @@ class BucketSizeCache final : public Worker {
       if (view.bucket(name).shards > 0) continue;
       const Entry* const entry = find(name, view);
       const kv::BucketSize size = entry != nullptr ? entry->size : kv::BucketSize();
-      parts.push_back({name, view.bucket(name).generation, size.bytes, size.share});
+      parts.push_back({name, view.bucket(name).generation, size.bytes, size.share, size.keys});
     }
     const strong::Report shards = from_.shards.report();
     std::set<std::string> led;
@@ -152,7 +152,7 @@ class BucketSizeCache final : public Worker {
       const cluster::BucketProperties& bucket = view.bucket(replica.bucket);
       if (!replica.contents || bucket.shards == 0 || !led.insert(replica.bucket).second) continue;
       const kv::BucketSize size = led_shards_size(shards, replica.bucket, view);
-      parts.push_back({replica.bucket, bucket.generation, size.bytes, size.share});
+      parts.push_back({replica.bucket, bucket.generation, size.bytes, size.share, size.keys});
     }
     return parts;
   }

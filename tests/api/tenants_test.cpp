@@ -6,6 +6,7 @@
 #include "tests/api/bench.hpp"
 
 #include <chrono>
+#include <cmath>
 #include <cstdint>
 #include <deque>
 #include <string>
@@ -133,6 +134,27 @@ TEST_CASE("a bucket's size counts each key once, and does not fall while parts a
   CHECK(size({report(0, 300, 0.25)}) == 500);
   CHECK(size({report(0, 600, 0.25)}) == 600);
   CHECK(size({{view->nodes()[0].name, 0, R"({"parts":[["b","x"]]})", {}}}) == 500);
+}
+
+TEST_CASE("the total size counts each key once, and says when parts are missing", "[tenants]") {
+  const Bench node;
+  const auto view = node.metadata.view();
+  const auto report = [&](std::size_t index, std::vector<BucketPart> parts) {
+    return NodeDocument{
+        view->nodes()[index].name, 0, size_report_json(std::move(parts), *view), {}};
+  };
+  const std::vector<BucketPart> both{{"a", 1, 300, 1, 3}, {"b", 1, 50, 1, 5}};
+  const TotalSize whole = total_size({report(0, both), report(1, both)}, *view);
+  CHECK(std::lround(whole.keys.value_or(0)) == 8);
+  CHECK(std::lround(whole.bytes) == 350);
+  CHECK_FALSE(whole.partial);
+  CHECK(total_size({report(0, {{"a", 1, 0, 0, 0}})}, *view).partial);
+  NodeDocument other{view->nodes()[1].name, 0, {}, "unreachable"};
+  CHECK(total_size({report(0, both), other}, *view).partial);
+  other = {other.node, 0, R"({"parts":[["a",1,300,1],["b",1,50,1]]})", {}};
+  const TotalSize mixed = total_size({report(0, both), other}, *view);
+  CHECK_FALSE(mixed.keys.has_value());
+  CHECK(std::lround(mixed.bytes) == 350);
 }
 
 TEST_CASE("quotas and limits in bytes survive the log, and need feature level 5", "[tenants]") {

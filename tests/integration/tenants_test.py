@@ -58,6 +58,15 @@ class Tenants(Users, ClusterTest):
         self.expect(403, shop.ask("GET", "/v1/usage"))
         self.assert_problem(self.admin.ask("GET", "/v1/usage?limit=0"), 400, "bad_parameter")
 
+    def test_scans_count_in_the_operations_of_a_node(self) -> None:
+        def shown() -> bool:
+            for _ in range(20):
+                self.expect(200, self.admin.ask("GET", "/v1/kv/scanned"))
+            nodes = json.loads(self.command("top", "--count", "1", "--json"))["nodes"]
+            only_scans = not any(node["ops"][kind] for node in nodes for kind in ("get", "put", "delete"))
+            return only_scans and bool(re.search(r"% +\d+ +[1-9]", self.command("node", "list")))
+        wait_until(shown, 60, "scans in OPS/S")
+
     def test_an_invalid_bucket_name_gets_no_series(self) -> None:
         self.expect(400, self.admin.ask("GET", "/v1/kv/misspelled%ff/k"))
         self.expect(404, self.admin.get("k", bucket="later"))

@@ -40,8 +40,9 @@ std::vector<std::string> row_of(const Json& node) {
     row.insert(row.end(), 7, "?");
     return row;
   }
-  const double operations =
-      number(node, "ops", "get") + number(node, "ops", "put") + number(node, "ops", "delete");
+  double operations = 0;
+  for (const char* const kind : {"get", "put", "delete", "scan"})
+    operations += number(node, "ops", kind);
   for (std::string cell : {fmt::format("{:.0f}", operations), p99(node, "get"), p99(node, "put"),
                            bytes(node, "disk", "free"), bytes(node, "memory", "resident"),
                            duration_text(node.value("uptime", 0.0)),

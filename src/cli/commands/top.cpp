@@ -24,16 +24,26 @@ struct TopArguments {
   unsigned busiest = 5;
 };
 
+/// Empty unless a topology change is running.
+std::string change_line(const Json& overview) {
+  const Json transfers = overview.value("transfers", Json::object());
+  if (!transfers.contains("change")) return {};
+  const int total = transfers.value("total_arcs", 0);
+  return fmt::format("{}: {} of {} arcs moved\n", escaped(transfers.value("change", "")),
+                     total - transfers.value("arcs", 0), total);
+}
+
 std::string screen_of(const Json& overview, const Json& usage) {
   const Json health = overview.value("health", Json::object());
   const Json arcs = overview.value("arcs", Json::object());
   const Json hints = overview.value("hints", Json::object());
   std::string text = fmt::format("{}  epoch {}  {}\n", health.value("sentence", "-"),
                                  overview.value("epoch", 0), overview.value("as_of", ""));
-  text += fmt::format("arcs: {} with all replicas up, {} at quorum, {} unavailable   hints: {}\n\n",
+  text += fmt::format("arcs: {} with all replicas up, {} at quorum, {} unavailable   hints: {}\n",
                       arcs.value("full", 0), arcs.value("quorum", 0), arcs.value("unavailable", 0),
                       hints.value("count", 0));
-  text += node_table(overview) + region_tables(overview) + usage_tables(usage);
+  text += change_line(overview) + "\n" + node_table(overview) + region_tables(overview) +
+          usage_tables(usage);
   for (const Json& advice : overview.value("advice", Json::array()))
     if (!advice.contains("caused_by"))
       text += fmt::format("\n{}: {}\n  {}\n", advice.value("severity", ""),

@@ -198,6 +198,8 @@ class ReplicationJudge {
     const std::string subject = name_list(names) + (names.size() > 1 ? " are" : " is");
     const auto is_up = [this](NodeId node) { return of(node).up; };
     if (std::ranges::none_of(nodes, is_up)) return fmt::format(" {} down.", subject);
+    // The overview's "transfers" has the progress. A second count of arcs would differ from it.
+    if (wanted == ReplicaState::moving && unit == "arc") return " Some arcs are moving.";
     return fmt::format(" {} {} {} {}{}.", subject, verbs.at(static_cast<std::size_t>(wanted)),
                        partitions.size(), unit, partitions.size() > 1 ? "s" : "");
   }

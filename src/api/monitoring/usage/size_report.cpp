@@ -19,6 +19,7 @@ namespace {
 
 constexpr double quota_warning_fraction = 0.8;
 constexpr std::size_t quota_faults_max = 10;
+constexpr double whole_share = 0.9999;  // 1, apart from rounding
 
 using BucketParts = std::map<std::string, BucketPart>;
 
@@ -30,10 +31,22 @@ std::optional<BucketParts> parse_size_report(const NodeDocument& node) {
     if (!part.is_array() || part.size() < 4 || !part[0].is_string() ||
         !part[1].is_number_unsigned() || !part[2].is_number_unsigned() || !part[3].is_number())
       return std::nullopt;
-    parts[part[0].get<std::string>()] = {
-        {}, part[1].get<std::uint64_t>(), part[2].get<double>(), part[3].get<double>()};
+    BucketPart& parsed = parts[part[0].get<std::string>()];
+    parsed = {{}, part[1].get<std::uint64_t>(), part[2].get<double>(), part[3].get<double>()};
+    if (part.size() > 4 && part[4].is_number()) parsed.keys = part[4].get<double>();
   }
   return parts;
+}
+
+std::map<NodeId, BucketParts> parse_size_reports(const std::vector<NodeDocument>& nodes,
+                                                 const cluster::View& view) {
+  std::map<NodeId, BucketParts> reports;
+  for (const NodeDocument& node : nodes) {
+    const cluster::Node* const member = view.node_named(node.node);
+    std::optional<BucketParts> parts = parse_size_report(node);
+    if (member != nullptr && parts) reports[member->id] = *std::move(parts);
+  }
+  return reports;
 }
 
 double served_share(const cluster::View& view, NodeId node, unsigned family) {
@@ -53,6 +66,7 @@ void add_size_report(BucketParts& sums, NodeId node, const BucketParts& parts,
       if (part->second.generation != bucket.generation) continue;
       sum.bytes += part->second.bytes;
       sum.share += part->second.share;
+      sum.keys = sum.keys.value_or(0) + part->second.keys.value_or(0);
     } else if (bucket.shards == 0) {
       const auto [share, added] = shares.try_emplace(bucket.family());
       if (added) share->second = served_share(view, node, bucket.family());
@@ -73,8 +87,8 @@ std::string size_report_json(std::vector<BucketPart> parts, const cluster::View&
   }
   Json rows = Json::array();
   for (const BucketPart& part : parts)
-    rows.push_back(
-        Json::array({part.bucket, part.generation, std::llround(part.bytes), part.share}));
+    rows.push_back(Json::array({part.bucket, part.generation, std::llround(part.bytes), part.share,
+                                std::llround(part.keys.value_or(0))}));
   return dump_json(Json{{"parts", std::move(rows)}});
 }
 
@@ -82,15 +96,10 @@ cluster::StoredSizes sum_size_reports(const std::vector<NodeDocument>& nodes,
                                       const cluster::View& view,
                                       const cluster::StoredSizes& before) {
   BucketParts sums;
-  std::map<NodeId, BucketParts> reports;
-  for (const NodeDocument& node : nodes) {
-    const cluster::Node* const member = view.node_named(node.node);
-    std::optional<BucketParts> parts = parse_size_report(node);
-    if (member == nullptr || !parts) continue;
-    for (const auto& [name, part] : *parts)
+  const std::map<NodeId, BucketParts> reports = parse_size_reports(nodes, view);
+  for (const auto& [node, parts] : reports)
+    for (const auto& [name, part] : parts)
       if (part.share > 0) sums.try_emplace(name);
-    reports[member->id] = *std::move(parts);
-  }
   cluster::StoredSizes sizes;
   for (const auto& [name, size] : before) {
     if (size.bytes == 0 || size.generation != view.bucket(name).generation) continue;
@@ -104,9 +113,34 @@ cluster::StoredSizes sum_size_reports(const std::vector<NodeDocument>& nodes,
     const auto bytes =
         static_cast<std::uint64_t>(std::llround(sum.bytes / std::max(sum.share, 1.0)));
     cluster::StoredSize& size = sizes[name];
-    size = {view.bucket(name).generation, sum.share < 0.9999 ? std::max(size.bytes, bytes) : bytes};
+    size = {view.bucket(name).generation,
+            sum.share < whole_share ? std::max(size.bytes, bytes) : bytes};
   }
   return sizes;
+}
+
+TotalSize total_size(const std::vector<NodeDocument>& nodes, const cluster::View& view) {
+  TotalSize total;
+  BucketParts sums;
+  for (const auto& [name, bucket] : view.parts().strong)
+    if (bucket.phase == cluster::StrongPhase::active) sums.try_emplace(name);
+  const std::map<NodeId, BucketParts> reports = parse_size_reports(nodes, view);
+  total.partial = reports.size() < nodes.size();
+  for (const auto& [node, parts] : reports) {
+    total.partial = total.partial || parts.size() >= reported_buckets_max;
+    for (const auto& [name, part] : parts) {
+      sums.try_emplace(name);
+      if (!part.keys) total.keys.reset();
+    }
+  }
+  for (const auto& [node, parts] : reports) add_size_report(sums, node, parts, view);
+  for (const auto& [name, sum] : sums) {
+    const double copies = std::max(sum.share, 1.0);
+    total.bytes += sum.bytes / copies;
+    if (total.keys) *total.keys += sum.keys.value_or(0) / copies;
+    total.partial = total.partial || sum.share < whole_share;
+  }
+  return total;
 }
 
 std::vector<QuotaUse> fullest_buckets(const cluster::StoredSizes& sizes, const cluster::View& view,

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,7 +25,8 @@ struct BucketPart {
   std::string bucket;
   std::uint64_t generation = 0;
   double bytes = 0;
-  double share = 0;  ///< As kv::BucketSize::share; 0 if it has not been measured yet.
+  double share = 0;              ///< As kv::BucketSize::share; 0 if it has not been measured yet.
+  std::optional<double> keys{};  ///< Releases before 0.8.0 do not report it.
 };
 
 /// Of too many parts, it keeps those that are nearest to their quota, and then the largest.
@@ -34,6 +36,14 @@ std::string size_report_json(std::vector<BucketPart> parts, const cluster::View&
 cluster::StoredSizes sum_size_reports(const std::vector<NodeDocument>& nodes,
                                       const cluster::View& view,
                                       const cluster::StoredSizes& before);
+
+/// Of all buckets together, with each key counted once.
+struct TotalSize {
+  std::optional<double> keys = 0;
+  double bytes = 0;
+  bool partial = false;  ///< A node did not report, or a part of a bucket has not been measured.
+};
+TotalSize total_size(const std::vector<NodeDocument>& nodes, const cluster::View& view);
 
 struct QuotaUse {
   std::string bucket;

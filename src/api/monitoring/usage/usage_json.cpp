@@ -1,6 +1,7 @@
 #include "api/monitoring/usage/usage_json.hpp"
 
 #include "api/http/json_parts.hpp"
+#include "api/monitoring/usage/size_report.hpp"
 
 #include <algorithm>
 #include <array>
@@ -72,6 +73,12 @@ Json ranked_entries(UsageRates rates, const cluster::StoredSizes& sizes, std::si
   return entries;
 }
 
+Json total_entry(const TotalSize& total) {
+  Json entry{{"bytes", std::llround(total.bytes)}, {"partial", total.partial}};
+  if (total.keys) entry["keys"] = std::llround(*total.keys);
+  return entry;
+}
+
 }  // namespace
 
 std::string traffic_rates_json(const ByAccount<UsageRates>& rates) {
@@ -79,8 +86,9 @@ std::string traffic_rates_json(const ByAccount<UsageRates>& rates) {
                         {"users", ranked_entries(rates.users, {}, UsageTable::rates_max)}});
 }
 
-std::string usage_json(const std::vector<NodeDocument>& traffic, const cluster::StoredSizes& sizes,
-                       const cluster::View& view, std::size_t limit) {
+std::string usage_json(const std::vector<NodeDocument>& traffic,
+                       const std::vector<NodeDocument>& size_reports, const cluster::View& view,
+                       std::size_t limit) {
   ByAccount<UsageRates> rates;
   bool partial = false;
   for (const NodeDocument& node : traffic) {
@@ -90,7 +98,8 @@ std::string usage_json(const std::vector<NodeDocument>& traffic, const cluster::
     add_rate_entries(rates.buckets, document.value("buckets", Json()));
     add_rate_entries(rates.users, document.value("users", Json()));
   }
-  Json buckets = ranked_entries(std::move(rates.buckets), sizes, limit);
+  Json buckets =
+      ranked_entries(std::move(rates.buckets), sum_size_reports(size_reports, view, {}), limit);
   for (Json& entry : buckets) {
     const auto name = entry.at("name").get<std::string>();
     if (name != other_accounts && view.bucket(name).quota != 0)
@@ -98,6 +107,7 @@ std::string usage_json(const std::vector<NodeDocument>& traffic, const cluster::
   }
   return dump_json(Json{{"buckets", std::move(buckets)},
                         {"users", ranked_entries(std::move(rates.users), {}, limit)},
+                        {"stored", total_entry(total_size(size_reports, view))},
                         {"partial", partial}});
 }
 

@@ -3,7 +3,6 @@
 
 #include "api/monitoring/documents/document.hpp"
 #include "api/usage/node_usage.hpp"
-#include "cluster/state/quotas.hpp"
 #include "cluster/state/view.hpp"
 
 #include <cstddef>
@@ -17,8 +16,9 @@ inline constexpr const char* traffic_document = "traffic";
 std::string traffic_rates_json(const ByAccount<UsageRates>& rates);
 
 /// The response: the `limit` busiest buckets and users, and one entry for the others. Idle buckets
-/// are ordered by their size.
-std::string usage_json(const std::vector<NodeDocument>& traffic, const cluster::StoredSizes& sizes,
-                       const cluster::View& view, std::size_t limit);
+/// are ordered by their size. It also has the total size.
+std::string usage_json(const std::vector<NodeDocument>& traffic,
+                       const std::vector<NodeDocument>& size_reports, const cluster::View& view,
+                       std::size_t limit);
 
 }  // namespace ouro::api

@@ -26,7 +26,7 @@ Task<HttpResponse> get_usage(Call call) {
   const std::vector<NodeDocument> parts = co_await documents.of_all(std::move(sizes));
   const std::vector<NodeDocument> traffic = co_await documents.of_all(std::move(rates));
   const auto view = call.services.metadata.view();
-  std::string body = usage_json(traffic, sum_size_reports(parts, *view, {}), *view, limit);
+  std::string body = usage_json(traffic, parts, *view, limit);
   co_return json_response(call.asked, std::move(body));
 }
 

@@ -49,6 +49,20 @@ describe('the dashboard', () => {
     await page.close();
   });
 
+  it("counts each key once, and shows Ouro's files beside the file system", async () => {
+    const page = await open();
+    await page.getByText(/^Data: about 3 keys, \d+ bytes, uncompressed and counting each key once$/).waitFor();
+    await page.getByText(/^Ouro's files: [\d.]+ [KM]iB on 3 nodes/).waitFor();
+    await page.close();
+  });
+
+  it('counts scans as requests', async () => {
+    const page = await open();
+    const counted = page.getByRole('img', { name: /^Requests per second: .*scan, query [1-9]/ });
+    await until(async () => (await (await demo.ask('/v1/kv/cities')).arrayBuffer()) && counted.count(), 'the chart shows scans');
+    await page.close();
+  });
+
   it('shows latencies in milliseconds', async () => {
     const page = await open();
     await healthy(page);
@@ -62,6 +76,7 @@ describe('the dashboard', () => {
     await healthy(page);
     const line = page.getByRole('listitem').filter({ hasText: /^Last backup/ });
     assert.equal(await line.count(), 0);
+    await page.getByText('No backup of this cluster is recorded.').waitFor();
     const destination = `${demo.folder}/<b>backups`;
     demo.ouro('backup', 'create', destination, '--node', demo.nodes[0]);
     await line.getByText(`to ${destination}`).waitFor();

@@ -2,6 +2,7 @@
 // Needs cwebp (Debian's package webp). `npm run pictures -- plan data` makes only these.
 
 import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { mkdirSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Demo, openBrowser, until } from './cluster.mjs';
@@ -21,13 +22,13 @@ const city = (name, more = {}) => JSON.stringify({ name, country: 'PT', river: '
 const put = (key, value, headers = {}, node = 0) =>
   demo.ask(`/v1/kv/${key}`, { method: 'PUT', body: value, headers: { 'Content-Type': 'application/json', ...headers } }, node);
 
-/** One client: reads four times as often as it writes, some keys more than others. */
+/** One client: reads four times as often as it writes, some keys more than others, and sometimes scans. */
 async function client(number) {
   const node = number % demo.nodes.length;
   for (let i = 0; busy; ++i) {
     const key = `visits/${cities[Math.floor(Math.random() ** 3 * cities.length)]}/${i % 200}`;
     const wave = 18 + 10 * Math.sin(Date.now() / 7000);
-    const answer = i % 5 ? demo.ask(`/v1/kv/${key}`, {}, node) : put(key, city(key), {}, node);
+    const answer = i % 5 ? demo.ask(i % 10 === 1 ? '/v1/kv/cities' : `/v1/kv/${key}`, {}, node) : put(key, city(key), {}, node);
     await answer.then((response) => response.arrayBuffer(), () => {});
     await sleep(wave);
   }
@@ -38,10 +39,10 @@ async function shoot(name, hash) {
   const page = await browser.newPage({ viewport: { width: 1440, height: 900 }, colorScheme: 'light' });
   await page.goto(`${demo.nodes[0]}/ui/#/${hash}`);
   await page.locator('main table, main svg').first().waitFor();
-  await sleep(2000);
+  await sleep(hash === 'overview' ? 7000 : 2000); // the first request for sizes only starts their measurement
   await page.getByText('Loading…').first().waitFor({ state: 'hidden', timeout: 120_000 });
   const file = `${folder}${name}-light`;
-  await page.screenshot({ path: `${file}.png` });
+  await page.screenshot({ path: `${file}.png`, fullPage: name === 'overview' });
   taken.push(file);
   await page.close();
 }
@@ -52,13 +53,13 @@ async function oneRegion() {
   const seen = (await demo.ask('/v1/kv/cities/lisbon')).headers.get('Ouro-Context');
   await put('cities/lisbon', city('Lisboa'), { 'Ouro-Context': seen });
   await put('cities/lisbon', city('Lisbon', { people: 548_703 }), { 'Ouro-Context': seen }, 1);
-  for (let first = 0; first < 20_000; first += 200) {
-    const ops = Array.from({ length: 200 }, (_, i) => ({ op: 'put', bucket: 'archive', key: `${first + i}`, value: 'x'.repeat(4000) }));
-    await (await demo.ask('/v1/batch', { method: 'POST', body: JSON.stringify({ ops }) })).arrayBuffer();
-  }
 
   const clients = Array.from({ length: 9 }, (_, i) => client(i));
-  await sleep(warm_seconds * 1000);
+  // The archive fills slowly, because a burst would flatten the other lines of the chart.
+  for (let key = 0, end = Date.now() + warm_seconds * 1000; Date.now() < end; await sleep(100)) {
+    const ops = Array.from({ length: 10 }, () => ({ op: 'put', bucket: 'archive', key: `${key++}`, value: randomBytes(6000).toString('hex') }));
+    await (await demo.ask('/v1/batch', { method: 'POST', body: JSON.stringify({ ops }) })).arrayBuffer();
+  }
   await shoot('overview', 'overview');
   await shoot('data', 'data?bucket=cities&key=lisbon');
 

@@ -28,7 +28,7 @@ export const mayWrite = computed(() => access.value === 'write');
 const tick_ms = 1000;
 const quiet_ms = 3500; // a stream that says nothing for so long is not relied on
 const slowly_ms = 10_000;
-const drawn = 'get,put,delete,failures,refusals,get_p50_us,get_p99_us,get_p999_us,put_p50_us,put_p99_us,put_p999_us';
+const drawn = 'get,put,delete,scan,failures,refusals,get_p50_us,get_p99_us,get_p999_us,put_p50_us,put_p99_us,put_p999_us';
 
 let heard = 0;
 let failures = 0;

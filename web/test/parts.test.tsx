@@ -119,7 +119,7 @@ it.each(['more', 'partial'])('an incomplete list of buckets says so (%s)', async
   await vi.waitFor(() => expect(root.textContent).toContain('This list may be incomplete'));
 });
 
-it('the list of buckets shows their sizes, and marks estimates', async () => {
+it('the list of buckets is sorted by name, shows their sizes, and marks estimates', async () => {
   const sizes: Record<string, object> = {
     small: { keys: 1234, bytes: 2048, accuracy: 'counted', partial: false },
     large: { keys: 1_234_567, bytes: 3 << 20, accuracy: 'sampled', partial: false },
@@ -130,7 +130,7 @@ it('the list of buckets shows their sizes, and marks estimates', async () => {
   place.value = { ...place.value, query: {} };
   show(<Data />);
   const cells = () => [...root.querySelectorAll('tbody tr')].map((row) => [...row.children].slice(1, 3).map((cell) => cell.textContent));
-  await vi.waitFor(() => expect(cells()).toEqual([['1,234', '≈ 2.0 KiB'], ['≈ 1,230,000', '≈ 3.0 MiB'], ['≥ 100,000', '≥ 1.0 MiB'], ['–', '–']]), 10_000);
+  await vi.waitFor(() => expect(cells()).toEqual([['–', '–'], ['≈ 1,230,000', '≈ 3.0 MiB'], ['≥ 100,000', '≥ 1.0 MiB'], ['1,234', '≈ 2.0 KiB']]), 10_000);
 }, 15_000);
 
 it('advice leaves out the consequences of another fault', () => {

@@ -12,10 +12,10 @@ function shown(fields: Partial<Transfers['remaining']>) {
 
 describe('the rest of a change', () => {
   it('counts bytes before any arc is done', () => {
-    expect(shown({ total_bytes: 4096 })[0]).toBe('Copied 1.0 KiB of 4.0 KiB (25.0 %).');
+    expect(shown({ total_bytes: 4096 })[0]).toBe('Copied 1.0 KiB of 4.0 KiB.');
   });
   it('omits the total that an older node does not report', () => {
-    expect(shown({})).toEqual(['Remaining: 2 arcs (3.0 KiB) for n4; about 1 min 30 s.']);
+    expect(shown({})).toEqual(['Remaining: 3.0 KiB for n4; about 1 min 30 s.']);
   });
   it('names a stalled receiver', () => {
     expect(shown({ stalled: true, seconds: null })[1]).toContain('Stalled: no data is arriving at n4');

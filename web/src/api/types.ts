@@ -239,7 +239,7 @@ export interface OverviewNode {
   uptime?: number;
   share: number;
   arcs: number;
-  ops?: { get: number; put: number; delete: number; failed?: number };
+  ops?: { get: number; put: number; delete: number; scan?: number; failed?: number };
   latency_us?: { get: Latency; put: Latency };
   disk?: { used: number; free: number; total: number };
   memory?: { resident: number; budget: number };

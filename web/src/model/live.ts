@@ -56,7 +56,7 @@ export function fresh({ overview, moments }: Live): Overview | null {
     const part = (kind: string) => ({ p50: time(`${kind}_p50_us`), p99: time(`${kind}_p99_us`), p999: time(`${kind}_p999_us`) });
     return {
       ...node,
-      ops: { get: numbers.get, put: numbers.put!, delete: numbers.delete!, failed: numbers.failures ?? undefined },
+      ops: { get: numbers.get, put: numbers.put!, delete: numbers.delete!, scan: numbers.scan ?? undefined, failed: numbers.failures ?? undefined },
       latency_us: { get: part('get'), put: part('put') },
     };
   });

@@ -11,6 +11,7 @@ import { Autopilot } from './Autopilot';
 import { Hearing } from './Hearing';
 import { Log } from './Log';
 import { NodeTable } from './Overview';
+import { useFileBytes } from './Stored';
 import { Timeline } from './Timeline';
 import { Traffic } from './Traffic';
 import { Workers } from './Workers';
@@ -40,13 +41,14 @@ function Settings({ node }: { node: string }) {
 
 export function Nodes() {
   const nodes = overview.value?.nodes ?? [];
+  const files = useFileBytes();
   const chosen = nodes.find(({ name }) => name === place.value.query.node);
   const down = nodes.filter(isDown).length;
   const zones = new Set(nodes.map(({ zone }) => zone)).size;
   return (
     <div class="stack">
       <h1>{plural(nodes.length, 'node')}{zones > 1 && ` in ${zones} zones`}{down > 0 && `, ${down} down`}</h1>
-      <NodeTable nodes={chosen && nodes.length > 12 ? [chosen] : nodes} whole chosen={chosen?.name} />
+      <NodeTable nodes={chosen && nodes.length > 12 ? [chosen] : nodes} files={files} whole chosen={chosen?.name} />
       {chosen && (
         <>
           <Panel title={chosen.name} wide aside={<a href={href('nodes')}>All nodes</a>}>

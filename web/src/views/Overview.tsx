@@ -17,6 +17,7 @@ import { Follower } from './Follower';
 import { RegionLinks, RegionSummary } from './Regions';
 import { RepairProgress } from './ring/RepairProgress';
 import { useArcs } from './ring/useArcs';
+import { Stored, useFileBytes } from './Stored';
 import { Traffic } from './Traffic';
 
 const moods: Record<string, Mood> = { healthy: 'good', degraded: 'warning', critical: 'bad', info: 'info', warning: 'warning' };
@@ -26,8 +27,10 @@ const strip_from = 20; // nodes
 const wordOf = (node: OverviewNode) => (isDown(node) ? 'down' : node.degraded ? 'slow' : node.state);
 const moodOf = (node: OverviewNode) => (isDown(node) ? 'bad' : node.degraded ? 'warning' : stateMood[node.state]);
 
-function countsOf({ total, current, unavailable }: Partitions): ArcCounts {
-  return { total, full: current, quorum: Math.max(0, total - current - unavailable.length), unavailable: unavailable.length };
+/** A replica that is moving is no fault, and the running change has its own progress. */
+function countsOf({ total, unavailable, replicas }: Partitions): ArcCounts {
+  const impaired = new Set([...unavailable, ...replicas.flatMap(({ state, partitions }) => (state === 'moving' ? [] : partitions))]).size;
+  return { total, full: total - impaired, quorum: impaired - unavailable.length, unavailable: unavailable.length };
 }
 
 /** `up` counts only the replicas that respond. It is shown where there is no `verdict`, as for a region. */
@@ -113,6 +116,8 @@ function Regions({ regions, document }: { regions: Region[]; document: Document 
 
 const regionColumn: Column<OverviewNode> = { name: 'Region', by: (node) => node.region, cell: (node) => node.region };
 
+const rates = (['get', 'put', 'delete', 'scan'] as const).map((kind): Column<OverviewNode> => ({ name: `${kind}/s`, number: true, by: (node) => node.ops?.[kind], cell: (node) => rate(node.ops?.[kind]) }));
+
 const more: Column<OverviewNode>[] = [
   { name: 'Weight', number: true, by: (node) => node.weight, cell: (node) => node.weight },
   { name: 'Loop lag', number: true, by: (node) => node.loop_lag_us, cell: (node) => micros(node.loop_lag_us) },
@@ -130,7 +135,7 @@ function diskUse(node: OverviewNode) {
   return <div class="disk" title={label}>{bytes(used)}<Bar parts={[{ value: used, paint: 'p-full' }, { value: total - used, paint: 'p-s0' }]} label={label} /></div>;
 }
 
-export function NodeTable({ nodes, whole, chosen }: { nodes: OverviewNode[]; whole?: boolean; chosen?: string }) {
+export function NodeTable({ nodes, files, whole, chosen }: { nodes: OverviewNode[]; files: Map<string, number>; whole?: boolean; chosen?: string }) {
   const colour = nodeColours(ring.value?.nodes ?? []);
   return (
     <Table
@@ -144,12 +149,12 @@ export function NodeTable({ nodes, whole, chosen }: { nodes: OverviewNode[]; who
         ...(nodes.some((node) => node.region) ? [regionColumn] : []),
         { name: 'Zone', by: (node) => node.zone, cell: (node) => node.zone || unknown },
         { name: 'Share', number: true, by: (node) => node.share, cell: (node) => percent(node.share) },
-        { name: 'get/s', number: true, by: (node) => node.ops?.get, cell: (node) => rate(node.ops?.get) },
-        { name: 'put/s', number: true, by: (node) => node.ops?.put, cell: (node) => rate(node.ops?.put) },
+        ...rates,
         { name: 'failed/s', number: true, by: (node) => node.ops?.failed, cell: ({ ops }) => (ops?.failed ? <Sign mood="bad">{rate(ops.failed)}</Sign> : rate(ops?.failed)) },
         { name: 'GET p99', number: true, by: (node) => node.latency_us?.get.p99, cell: (node) => micros(node.latency_us?.get.p99) },
         { name: 'PUT p99', number: true, by: (node) => node.latency_us?.put.p99, cell: (node) => micros(node.latency_us?.put.p99) },
-        { name: 'Disk used', number: true, by: diskShare, cell: diskUse },
+        { name: "Ouro's files", number: true, by: (node) => files.get(node.name), cell: (node) => bytes(files.get(node.name)) },
+        { name: 'File system used', number: true, by: diskShare, cell: diskUse },
         { name: 'Disk free', number: true, by: (node) => node.disk?.free, cell: (node) => bytes(node.disk?.free) },
         { name: 'Memory', number: true, by: (node) => node.memory?.resident, cell: (node) => bytes(node.memory?.resident) },
         ...(whole ? more : []),
@@ -158,11 +163,12 @@ export function NodeTable({ nodes, whole, chosen }: { nodes: OverviewNode[]; who
   );
 }
 
-function Owed({ document }: { document: Document }) {
+function Facts({ document, files }: { document: Document; files: Map<string, number> }) {
   const backup = document.last_backup;
   return (
     <RepairProgress overview={document}>
-      {backup && (
+      <Stored files={files} nodes={document.nodes.length} />
+      {!backup ? <li><Sign mood="warning">No {document.follower && 'full '}backup of this cluster is recorded.</Sign> Take one with <code>ouro backup create DEST</code>.</li> : (
         <li title={backup.id}>
           Last backup <b>{duration(backup.age_seconds)} ago</b>: {plural(backup.keys, 'key')} ({bytes(backup.bytes)}) to {backup.destination}
         </li>
@@ -200,6 +206,7 @@ function Strip({ nodes }: { nodes: OverviewNode[] }) {
 
 export function Overview() {
   const document = overview.value;
+  const files = useFileBytes();
   if (!document) return <p class="quiet">Loading…</p>;
   const { health, replication, advice = [], nodes, regions = [] } = document;
   const failed = nodes.reduce((sum, { ops }) => sum + (ops?.failed ?? 0), 0);
@@ -213,11 +220,11 @@ export function Overview() {
         <Advisor advice={advice} />
         {failed > 0 && <p class="say"><Sign mood="bad">{rate(failed)} requests per second are failing.</Sign></p>}
         <Arcs document={document} />
-        <Owed document={document} />
+        <Facts document={document} files={files} />
       </div>
       {regions.length > 1 ? <Regions regions={regions} document={document} /> : <SmallRing nodes={nodes} />}
       <Traffic moments={latest(live.value.moments, 300)} facts={live.value.facts} />
-      <Panel title="Nodes" wide>{nodes.length > strip_from ? <Strip nodes={nodes} /> : <NodeTable nodes={nodes} />}</Panel>
+      <Panel title="Nodes" wide>{nodes.length > strip_from ? <Strip nodes={nodes} /> : <NodeTable nodes={nodes} files={files} />}</Panel>
       {document.follower && <Follower report={document.follower} now={document.as_of} />}
     </div>
   );

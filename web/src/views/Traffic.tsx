@@ -25,7 +25,7 @@ export function Traffic({ moments, facts, node }: Props) {
     .filter(({ values }) => values.some(Boolean));
   return (
     <div class="traffic">
-      <Chart title="Requests per second" times={times} lines={[...lines([['GET', 'get'], ['PUT', 'put'], ['DELETE', 'delete']], 'sum'), ...failures]} format={rate} marks={marks} />
+      <Chart title="Requests per second" times={times} lines={[...lines([['GET', 'get'], ['PUT', 'put'], ['DELETE', 'delete'], ['scan, query', 'scan']], 'sum'), ...failures]} format={rate} marks={marks} />
       <Chart title="GET latency" times={times} lines={latency('get')} format={micros} marks={marks} />
       <Chart title="PUT latency" times={times} lines={latency('put')} format={micros} marks={marks} />
     </div>

@@ -2,7 +2,7 @@
 
 import { post } from '../api/client';
 import type { AntiEntropy, Change, Hints, Incoming, ShardMove, Transfers as Document } from '../api/types';
-import { bytes, count, duration, listed, percent, plural, unknown } from '../model/format';
+import { bytes, count, duration, listed, percent, plural, stateName, unknown } from '../model/format';
 import { useAsked } from '../parts/asked';
 import { Act, Bar, NoReport, Panel, Refusal, Sign, Table } from '../parts/basic';
 import { href } from '../router';
@@ -10,7 +10,7 @@ import { may } from '../session';
 import { cluster, soon } from '../state';
 
 const phases = [
-  { phase: 'after', name: 'done', paint: 'p-full' },
+  { phase: 'after', name: 'moved', paint: 'p-full' },
   { phase: 'read_new', name: 'serving reads', paint: 'p-s3' },
   { phase: 'write_both', name: 'being copied', paint: 'p-1' },
   { phase: 'before', name: 'waiting', paint: 'p-s0' },
@@ -31,16 +31,11 @@ function changeText({ bucket, actions }: Change): string {
 export function Remaining({ remaining }: Pick<Document, 'remaining'>) {
   const { arcs, bytes: left, total_bytes: total, seconds, stalled, nodes } = remaining;
   if (arcs === 0) return null;
-  const shares = nodes.map((each) => `${plural(each.arcs, 'arc')}${each.bytes === null ? '' : ` (${bytes(each.bytes)})`} for ${each.node}`);
+  const shares = nodes.map((each) => `${each.bytes === null ? 'data' : bytes(each.bytes)} for ${each.node}`);
   const stuck = nodes.filter((each) => each.stalled).map(({ node }) => node);
   return (
     <>
-      {!!total && left !== null && (
-        <>
-          <p>Copied {bytes(total - left)} of {bytes(total)} ({percent(1 - left / total)}).</p>
-          <Bar parts={[{ value: total - left, paint: 'p-full' }, { value: left, paint: 'p-s0' }]} label={`${percent(1 - left / total)} copied`} />
-        </>
-      )}
+      {!!total && left !== null && <p>Copied {bytes(total - left)} of {bytes(total)}.</p>}
       <p>Remaining: {shares.join(', ')}{seconds !== null && `; about ${duration(seconds)}`}.</p>
       {stalled && <p><Sign mood="warning">Stalled: no data is arriving{stuck.length > 0 && ` at ${listed(stuck)}`}</Sign></p>}
     </>
@@ -51,13 +46,13 @@ export function Progress({ change, remaining }: { change: Change; remaining?: Do
   const parts = phases.map(({ phase, ...rest }) => ({ ...rest, value: change.phases[phase] }));
   return (
     <>
-      <p><b>{changeText(change)}</b>{change.aborting && ', rolling back'}: {plural(change.phases.after, 'arc')} of {count(change.arcs)} done.</p>
+      <p><b>{changeText(change)}</b>{change.aborting && ', rolling back'}: {count(change.phases.after)} of {plural(change.arcs, 'arc')} moved.</p>
       <Bar parts={parts} label={parts.map(({ name, value }) => `${value} ${name}`).join(', ')} />
-      <ul class="legend">{parts.map(({ name, value, paint }) => <li key={name}><i class={`swatch ${paint}`} />{count(value)} {name}</li>)}</ul>
+      <ul class="legend">{parts.map(({ name, paint }) => <li key={name}><i class={`swatch ${paint}`} />{name}</li>)}</ul>
       {remaining && <Remaining remaining={remaining} />}
       {change.waits_for.map((wait) => (
         <p key={wait.node + wait.for}><Sign mood={wait.state === 'alive' ? 'info' : 'warning'}>
-          {wait.for === 'data' ? `${wait.node} has ${plural(wait.arcs, 'arc')} to fetch` : `${wait.node} has not confirmed the change of ${plural(wait.arcs, 'arc')}`}{wait.state !== 'alive' && `, and is ${wait.state}`}
+          Waiting for {wait.node} to {wait.for === 'data' ? 'fetch data' : 'confirm the change'}{wait.state !== 'alive' && `, but it is ${stateName(wait.state)}`}
         </Sign></p>
       ))}
       {!!change.waits_for_shards && <p><Sign mood="info">Waiting for {plural(change.waits_for_shards, 'shard')} of strong buckets</Sign></p>}

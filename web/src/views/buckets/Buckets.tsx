@@ -54,7 +54,7 @@ export function Buckets({ configured: { data, problem } }: { configured: Asked<B
         {!data ? <Refusal problem={problem} what="bucket listing" /> : (
           <Table
             label="Buckets"
-            rows={[...data.buckets, ...used.filter(({ name: other }) => !data.buckets.some((bucket) => bucket.name === other)).map((bucket) => ({ ...data.defaults, ...bucket }))]}
+            rows={[...data.buckets, ...used.filter(({ name: other }) => !data.buckets.some((bucket) => bucket.name === other)).map((bucket) => ({ ...data.defaults, ...bucket }))].sort((a, b) => a.name.localeCompare(b.name))}
             id={(bucket) => bucket.name}
             empty="No buckets yet. Writing a key creates its bucket."
             columns={[

@@ -72,6 +72,47 @@ class HoldersTest(ClusterTest):
         page = node.ask("GET", strict)
         self.assertEqual((page.status, page.headers.get("ouro-missed")), (200, None))
 
+    def test_removals_and_summaries_report_what_two_fallback_nodes_can_hide(self):
+        node, keys = self.cluster.nodes[0], {}
+        for bucket in "document", "set":
+            self.ouro("bucket", "set", bucket, f"type={bucket}", "placement=/")
+            self.addCleanup(self.ouro, "bucket", "drop", bucket, "--yes")
+            keys[bucket] = next(key for key in map("{}/k".format, range(400)) if {"n6", "n7"} <= set(
+                node.ask("GET", f"/v1/ring/locate/{bucket}/{key}").json()["fallbacks"][:3]))
+        prefix = keys["document"][:-1]
+        writes = [("document", "patch", '{"a":null}', True), ("document", "patch", '{"a":{"b":null},"c":1}', True),
+                  ("document", "put", '{"a":1}', True), ("document", "patch", '{"a":[null],"b":"null"}', False),
+                  ("set", "patch", '{"remove":["a"]}', True), ("set", "patch", '{"add":["b"],"remove":["a"]}', True),
+                  ("set", "patch", '{"add":["a"],"remove":[]}', False)]
+
+        def check(hidden):
+            for bucket, op, body, removes in writes:
+                single = node.ask(op.upper(), f"/v1/kv/{bucket}/{keys[bucket]}", body)
+                batch = json.dumps({"ops": [{"op": op, "bucket": bucket, "key": keys[bucket], "value": body}]})
+                result, = node.ask("POST", "/v1/batch", batch).json()["results"]
+                self.assertLess(max(single.status, result["status"]), 300, (single, result))
+                self.assertEqual([single.headers.get("ouro-may-return"), result.get("may_return")],
+                                 ["true" if hidden and removes else None] * 2, body)
+            for words in (["members", "remove", "set", keys["set"], "a"],
+                          ["patch", "document", keys["document"], '{"a":null}']):
+                self.assertEqual(b"can return" in self.attempt(*words).stderr, hidden, words)
+            summaries = [json.loads(self.ouro(*words, "--json")) for words in (
+                ["del", "document", "--prefix", prefix + "absent"], ["get", "set", keys["set"]],
+                ["query", "document", "--scan", json.dumps({"prefix": prefix, "count": True})])]
+            self.assertEqual([each.get("missed") for each in summaries], ["n6, n7" if hidden else None] * 3)
+            self.assertEqual(summaries[0]["complete"], not hidden)
+
+        def warns():
+            return "ouro-may-return" in node.ask("PUT", f"/v1/kv/document/{keys['document']}", "{}").headers
+
+        wait_until(lambda: not warns(), 60, "earlier outages are over")
+        self.assertNotIn("ouro-may-return", node.ask("PUT", "/v1/kv/document/k?w=1", "{}").headers)
+        self.stop("n6")
+        check(False)
+        self.stop("n7")
+        wait_until(warns, 20, "n1 notices")
+        check(True)
+
 
 if __name__ == "__main__":
     main()

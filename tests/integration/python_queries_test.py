@@ -35,7 +35,8 @@ class Requests(unittest.TestCase):
         threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
         self.addCleanup(server.server_close)
         self.addCleanup(server.shutdown)
-        self.bucket = ouro.Client(f"127.0.0.1:{server.server_port}", discover=False, attempt_timeout=30).bucket("b")
+        self.client = ouro.Client(f"127.0.0.1:{server.server_port}", discover=False, attempt_timeout=30)
+        self.bucket = self.client.bucket("b")
 
     def bodies(self):
         return [json.loads(each.body) for each in self.seen]
@@ -99,6 +100,16 @@ class Requests(unittest.TestCase):
         with self.assertLogs("ouro", "WARNING") as logs:
             self.assertIsNone(self.bucket.delete("k"))
         self.assertIn("deleted from b can return", logs.output[0])
+
+    def test_a_write_logs_that_what_it_removed_can_return(self):
+        for name, method, value in ("p", "patch", {"a": None}), ("q", "put_json", {}), ("r", "remove_members", ["a"]):
+            self.responses += [(204, {}, ""), (204, {"Ouro-May-Return": "true"}, "")]
+            write = getattr(self.client.bucket(name), method)
+            with self.assertNoLogs("ouro", "WARNING"):
+                write("k", value)
+            with self.assertLogs("ouro", "WARNING") as logs:
+                write("k", value)
+            self.assertIn(f"removed in {name} can return", logs.output[0])
 
     def test_a_failure_after_an_index_was_created_does_not_claim_that_nothing_changed(self):
         self.responses += [ok(), problem(401, "unauthenticated")]

@@ -56,6 +56,10 @@ std::string perform(const ouro::sdk::Client& client, const Command& command,
     const auto removed = bucket.remove(key, {.consistency = consistency}, &may_return);
     return result_of(removed, may_return);
   }
+  if (action == "unset")
+    return result_of(bucket.patch(key, R"({"a":null})", {.consistency = consistency}));
+  if (action == "expel")
+    return result_of(bucket.remove_members(key, {"a"}, {.consistency = consistency}));
   if (action == "batch") {
     Operation removal = Operation::remove(key);
     removal.options.consistency = consistency;

@@ -24,6 +24,8 @@ for await (const line of createInterface(process.stdin)) {
     put: () => bucket.put(key, 'v', { timeoutMs }),
     txn: () => bucket.transact({ then: [Op.put(key, 'v')] }, { timeoutMs }),
     delete: () => bucket.delete(key, { consistency, timeoutMs }),
+    unset: () => bucket.patch(key, { a: null }, { consistency }),
+    expel: () => bucket.removeMembers(key, ['a'], { consistency }),
     batch: async () => (await bucket.batch([Op.delete(key, { consistency })], { timeoutMs }))[0],
     upload: () => bucket.put(key, 'v'.repeat(100_000), { timeoutMs }),
     put_if: () => bucket.put(key, 'v', { ifMatch: '1' }),

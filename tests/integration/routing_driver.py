@@ -21,6 +21,8 @@ async def main(flavor, nodes, token, ca_file, discover):
                 "put": lambda: bucket.put(key, "v", timeout=timeout),
                 "txn": lambda: bucket.transact(then=[ouro.Op.put(key, "v")], timeout=timeout),
                 "delete": lambda: bucket.remove(key, options, timeout=timeout),
+                "unset": lambda: bucket.patch(key, {"a": None}, options),
+                "expel": lambda: bucket.remove_members(key, ["a"], options),
                 "batch": lambda: bucket.batch([ouro.Op.delete(key, options)], timeout=timeout),
                 "upload": lambda: bucket.put(key, "v" * 100_000, timeout=timeout),
                 "put_if": lambda: bucket.put(key, "v", ouro.WriteOptions(if_match="1")),

@@ -184,6 +184,9 @@ class FailedNodes(RoutingTest):
                 for action in "delete", "batch":
                     driver.run(action, bucket, "k1", consistency)
                     self.assertEqual(driver.may_return, expected, (library, bucket, action))
+            for action, bucket in ("unset", "document"), ("expel", "set"):
+                driver.run(action, bucket, "k1", consistency)
+                self.assertEqual(bool(re.search(f"{bucket}/? can return", driver.log)), expected, (library, action))
         for target in ["doomed"], ["--prefix", "doomed"]:
             for flags, report in ([], b"can return"), (["--json"], b"may_return"):
                 self.cluster.nodes[0].put("doomed", "v", query=f"?consistency={consistency}")

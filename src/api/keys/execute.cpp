@@ -76,10 +76,7 @@ void finish_write(KeyOperation& operation, kv::Outcome<kv::Written>&& outcome) {
     operation.result.problem = problem_of(outcome.error());
     return;
   }
-  const KeyRequest& request = operation.request;
-  operation.result.may_return =
-      request.verb == KeyVerb::remove &&
-      value_may_return(*outcome, request.fields.context.data() != nullptr);
+  operation.result.may_return = value_may_return(operation.request, *outcome);
   operation.result.written = *std::move(outcome);
 }
 

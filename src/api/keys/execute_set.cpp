@@ -96,7 +96,8 @@ class SetExecution {
     kv::SetUpdate change{std::move(put.name), {}, {}, put.w, put.deadline, std::move(put.terms),
                          put.ttl_seconds};
     result_.problem = read_set_patch(put.value, change);
-    if (!result_.problem && !change.remove.empty())
+    removes_members_ = !change.remove.empty();
+    if (!result_.problem && removes_members_)
       result_.problem = check_key(call_, Verb::remove, change.name.bucket, change.name.key);
     if (result_.problem) return {};
     charge_operations(call_, change.add.size() + change.remove.size());
@@ -119,12 +120,13 @@ class SetExecution {
       reached.primaries = static_cast<unsigned>(wanted.votes);
       result_.written.epoch = view_->epoch();
     }
-    result_.may_return = request_.verb == KeyVerb::remove && value_may_return(reached, false);
+    result_.may_return = value_may_return(request_, reached, removes_members_);
   }
 
   const Call& call_;
   const KeyRequest& request_;
   KeyResult& result_;
+  bool removes_members_ = false;
   const std::shared_ptr<const cluster::View> view_ = call_.services.metadata.view();
   kv::Sets sets_{call_.services.coordinator, call_.services.together, call_.services.lister,
                  call_.services.metadata};

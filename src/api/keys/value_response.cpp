@@ -6,6 +6,7 @@
 #include "api/http/value_meta.hpp"
 #include "api/keys/meta_headers.hpp"
 #include "api/keys/preconditions.hpp"
+#include "kv/model/types/document.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -216,8 +217,17 @@ HttpResponse written_response(const kv::Written& written, const Asked& asked) {
   return response;
 }
 
-bool value_may_return(const kv::Written& deleted, bool had_context) {
-  return !had_context && (deleted.may_have_missed || deleted.primaries <= deleted.replicas / 2);
+bool value_may_return(const KeyRequest& request, const kv::Written& written, bool removes_members) {
+  if (!written.may_have_missed && written.primaries > written.replicas / 2) return false;
+  if (request.verb == KeyVerb::remove) return request.fields.context.data() == nullptr;
+  if (request.kind.type != cluster::BucketType::document) return removes_members;
+  // A put removes the fields that it omits. It reads a majority first, so a low w alone hides none.
+  if (request.verb == KeyVerb::put)
+    return written.may_have_missed || written.primaries < written.acknowledged;
+  // A field that a patch sets wins by its timestamp, but a removal leaves none.
+  if (request.value.view().find("null") == std::string_view::npos) return false;
+  const auto patch = kv::parse_document_patch(request.value.view(), false, {});
+  return patch && std::ranges::any_of(patch->steps, &kv::DocumentPatch::Step::removes);
 }
 
 void set_sum(HttpResponse& response, SharedBytes sum) {

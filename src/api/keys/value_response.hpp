@@ -5,6 +5,7 @@
 
 #include "api/data/kv_fields.hpp"
 #include "api/http/respond.hpp"
+#include "api/keys/key_request.hpp"
 #include "kv/request.hpp"
 
 namespace ouro::api {
@@ -26,9 +27,11 @@ HttpResponse absent_response(const kv::Found& found, std::string_view detail, co
 /// PUT and POST: 201 created, 204 replaced. DELETE: 204, or 404 when there was nothing to delete.
 HttpResponse written_response(const kv::Written& written, const Asked& asked);
 
-/// Whether a value that was acknowledged before a delete can outlive it: the delete had no context,
-/// and reached no majority of the primaries or has kv::Written::may_have_missed.
-bool value_may_return(const kv::Written& deleted, bool had_context);
+/// Whether a value, field or member that was acknowledged before its removal can outlive it: the
+/// request had no context, and reached no majority of the primaries or has
+/// kv::Written::may_have_missed.
+bool value_may_return(const KeyRequest& request, const kv::Written& written,
+                      bool removes_members = false);
 
 /// Turns the response to a write into that to an increment: 200 with the decimal sum.
 void set_sum(HttpResponse& response, SharedBytes sum);

@@ -109,16 +109,19 @@ int delete_prefix(const KeyCommand& command) {
   check(!scan.prefix.empty());
   std::uint64_t deleted = 0;
   std::uint64_t may_return = 0;
+  std::string missed;
   int code = done;
   {
     KeyDeleter deleter(command, *client);
-    code = for_each_key(scan, false, [&deleter](const Json& item) { return deleter.add(item); });
+    const auto add = [&deleter](const Json& item) { return deleter.add(item); };
+    code = for_each_key(scan, false, add, nullptr, &missed);
     if (code == done) deleter.flush();
     if (deleter.exit_code() != done) code = deleter.exit_code();
     deleted = deleter.deleted();
     may_return = deleter.may_return();
   }
-  Json summary{{"deleted", deleted}, {"complete", code == done}};
+  Json summary{{"deleted", deleted}, {"complete", code == done && missed.empty()}};
+  if (!missed.empty()) summary["missed"] = missed;
   if (may_return > 0) summary["may_return"] = may_return;
   if (may_return > 0 && !command.reach.json)
     say("warning: " + with_noun(may_return, "delete") +

@@ -127,6 +127,7 @@ std::string answer_json(const client::Answer& answer, bool reads) {
   tell("bucket_type", std::string(answer.field("Ouro-Type")));
   tell("context", answer.context);
   tell("replicas", answer.replicas);
+  tell("missed", std::string(answer.field("Ouro-Missed")));
   if (reports_may_return(answer)) document["may_return"] = true;
   if (answer.status >= 300) {
     if (const Json body = parse_response(answer.body); body.is_object()) document.update(body);
@@ -290,9 +291,12 @@ int report_key_response(const Result<client::Answer>& answer, const KeyCommand& 
   const bool writes = command.what != KeyCommand::What::get;
   const int code = exit_code_of(answer, writes);
   if (command.reach.json) return write_out(answer_json(*answer, !writes)) ? code : failed;
+  const bool deletes = command.what == KeyCommand::What::del;
   if (reports_may_return(*answer))
-    say("warning: the delete did not hear from enough nodes, so the value can return; "
-        "repeat it with --consistency strict once they are back and have caught up");
+    say(
+        fmt::format("warning: the {} did not hear from enough nodes, so {} can return; "
+                    "repeat it with --consistency strict once they are back and have caught up",
+                    deletes ? "delete" : "write", deletes ? "the value" : "what it removed"));
   if (command.verbose) tell_details(*answer);
   const bool shows = answer->ok() || (answer->status == 300 && command.siblings);
   if (!shows) return report_key_failure(answer, command);

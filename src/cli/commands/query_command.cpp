@@ -66,8 +66,10 @@ std::string match_line(const JsonTree& page, JsonTree::Node item, bool json) {
 }
 
 /// A count alone is a number. Other totals are a table with a row for each group, in JSON notation.
-std::string totals_text(const kv::Aggregation& wanted, const QueryTotals& totals, bool json) {
-  const std::string text = wanted.json(totals);
+std::string totals_text(const kv::Aggregation& wanted, const QueryTotals& totals, bool json,
+                        const std::string& missed) {
+  std::string text = wanted.json(totals);
+  if (json && !missed.empty()) text.insert(text.size() - 1, R"(,"missed":)" + Json(missed).dump());
   if (json) return for_standard_output(text) + "\n";
   if (wanted.only_counts()) return std::to_string(totals.overall.count) + "\n";
   JsonTree tree;
@@ -101,7 +103,8 @@ int print_matches(client::Client& client, const QueryArguments& arguments, JsonV
   QueryTotals totals;
   bool warned = false;
   BatchClient pages(client, arguments.reach.timeout_ms);
-  for (sdk::Pager pager;;) {
+  sdk::Pager pager;
+  while (true) {
     const Request next = query_request(arguments, query);
     sdk::Request request{next.method, next.target, next.fields, next.body};
     request.only_reads = true;
@@ -133,7 +136,7 @@ int print_matches(client::Client& client, const QueryArguments& arguments, JsonV
     if (parsed.limit) set_page_limit(query, *parsed.limit - count);
   }
   if (parsed.aggregation &&
-      !print_data(totals_text(*parsed.aggregation, totals, arguments.reach.json)))
+      !print_data(totals_text(*parsed.aggregation, totals, arguments.reach.json, pager.missed())))
     return failed;
   return done;
 }

@@ -88,7 +88,8 @@ bool accept_missed(const sdk::Pager& pager, bool must_be_complete, bool& warned)
 }
 
 int for_each_key(const ScanArguments& scan, bool values,
-                 const std::function<bool(const Json&)>& each, std::string* type) {
+                 const std::function<bool(const Json&)>& each, std::string* type,
+                 std::string* missed) {
   Result<client::Client> client = client_for(scan.reach);
   if (!client) return tell_failure(client.error(), false);
   const std::string first = first_target(scan, values);
@@ -120,6 +121,7 @@ int for_each_key(const ScanArguments& scan, bool values,
       warned = true;
     }
     pager.advance(*answer, cursor_after(page));
+    if (missed != nullptr) *missed = pager.missed();
     if (!accept_missed(pager, scan.must_be_complete && !scan.partial, warned)) return unavailable;
     for (const Json& item : page.at("items")) {
       if (scan.limit && seen == *scan.limit) return done;

@@ -46,8 +46,9 @@ bool accept_missed(const sdk::Pager& pager, bool must_be_complete, bool& warned)
 
 /// Calls each(item) for every key until it says no, or until `limit` were seen. `values`: the items
 /// have them. Says what went wrong, and returns the exit code. `type`, if given, receives the
-/// bucket's type before the first call.
+/// bucket's type before the first call, and `missed` the first Ouro-Missed.
 int for_each_key(const ScanArguments& scan, bool values,
-                 const std::function<bool(const Json&)>& each, std::string* type = nullptr);
+                 const std::function<bool(const Json&)>& each, std::string* type = nullptr,
+                 std::string* missed = nullptr);
 
 }  // namespace ouro::cli

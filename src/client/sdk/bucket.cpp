@@ -106,6 +106,12 @@ Outcome<Request> patch_request(const Transport& transport, std::string target, s
   return request;
 }
 
+void log_may_return(const Transport& transport, const Response& response,
+                    const std::string& bucket) {
+  if (response.field("Ouro-May-Return") == "true")
+    transport.log(LogLevel::warning, "a value that was deleted from " + bucket + " can return");
+}
+
 /// A decimal integer of any size, clamped to 64 bits. A failure would misreport an applied add.
 std::optional<std::int64_t> parse_sum(std::string_view text) {
   using Limits = std::numeric_limits<std::int64_t>;
@@ -166,6 +172,7 @@ Outcome<Written> Bucket::put(std::string_view key, std::string value,
   request->body = std::move(value);
   const Outcome<Response> response = transport_->send(*std::move(request));
   if (!response) return noted(response.error());
+  log_may_return(*transport_, *response, name_);
   return Written{etag_of(*response), std::string(response->field("Ouro-Context"))};
 }
 
@@ -178,11 +185,10 @@ Outcome<void> Bucket::remove(std::string_view key, const WriteOptions& options,
   request->accepted_code = "not_found";
   const Outcome<Response> response = transport_->send(*std::move(request));
   if (!response) return noted(response.error());
-  const bool warned = response->field("Ouro-May-Return") == "true";
   if (may_return != nullptr)
-    *may_return = warned;
-  else if (warned)
-    transport_->log(LogLevel::warning, "a value that was deleted from " + name_ + " can return");
+    *may_return = response->field("Ouro-May-Return") == "true";
+  else
+    log_may_return(*transport_, *response, name_);
   return {};
 }
 
@@ -232,6 +238,7 @@ Outcome<Written> Bucket::patch(std::string_view key, std::string json,
   if (!request) return request.error();
   const Outcome<Response> response = transport_->send(*std::move(request));
   if (!response) return noted(response.error());
+  log_may_return(*transport_, *response, name_);
   return Written{etag_of(*response)};
 }
 
@@ -456,6 +463,7 @@ Outcome<void> Bucket::change_members(std::string_view key, std::string_view fiel
     request->shares_key = bodies->size() > 1;
     const Outcome<Response> response = transport_->send(*std::move(request));
     if (!response) return noted(response.error());
+    log_may_return(*transport_, *response, name_);
     // Each member records the key, so the requests can share it. Now that it has been sent, a
     // failure is an unknown outcome, as it must be once some members have changed.
     options.idempotency_key = response->idempotency_key;

@@ -64,8 +64,11 @@ Task<void> OutageMonitor::survey() {
 }
 
 bool OutageMonitor::may_miss_value(const WriteOrder& order) const {
-  if (!order.removes || order.context) return false;
-  if ((!survey_.has_silent() && !survey_.has_hints()) || check_name(order.name)) return false;
+  if (order.context || (!survey_.has_silent() && !survey_.has_hints())) return false;
+  // Any write of a document may remove fields.
+  const cluster::BucketType type = with_.metadata.view()->bucket(order.name.bucket).type;
+  if ((!order.removes && type != cluster::BucketType::document) || check_name(order.name))
+    return false;
   const Placed placed = place(with_.metadata.view(), order.name);
   const cluster::View& view = *placed.view;
   const cluster::Quorums puts = quorums_of(

@@ -303,11 +303,14 @@ class AsyncBucket:
         elif self._generation is not None:
             request.generation = self._generation
         try:
-            return await self._transport.send(request)
+            response = await self._transport.send(request)
         except Error as error:
             if self._fence and error.code == "fenced":
                 self._fence.lease.abandon("a write was fenced")
             raise
+        if request.method in ("PUT", "PATCH") and response.headers.get("ouro-may-return") == "true":
+            report_warning(f"a field or member that was removed in {self.name} can return")
+        return response
 
     async def _apply(self, key: Data, entry: Entry, change: Data | Change, options: WriteOptions,
                      timeout: float | None) -> Entry:

@@ -106,7 +106,7 @@ class Result(Entry):
     etag: str = ""
     count: int = 0  # of the keys in a range that were read or deleted
     items: tuple[Item, ...] = ()  # of a range that was read, in key order; with keys_only, without data and size
-    may_return: bool = False  # of a delete, as in Deleted
+    may_return: bool = False  # of a delete, or a write that removes fields or members, as in Deleted
 
     @staticmethod
     def from_json(document: Json) -> "Result":

@@ -21,7 +21,7 @@ export class Result<T = unknown> extends Entry<T> {
   readonly count: number;
   /** The keys of a range that was read, in order. */
   readonly items: readonly Item<T>[];
-  /** Of a delete, as in Deleted. */
+  /** Of a delete, or a write that removes fields or members, as in Deleted. */
   readonly mayReturn: boolean;
   readonly #etag: string | undefined;
 

@@ -212,6 +212,9 @@ export class Transport {
     if (!isFailure(outcome)) {
       this.sessions.observe(outcome.headers.get('Ouro-Time'), performance.now() - startedAt);
       this.#warnings.report(outcome.headers.get('Ouro-Warning'), this.logger);
+      if (outcome.headers.get('Ouro-May-Return') === 'true' && ['PUT', 'PATCH'].includes(request.method)) {
+        this.#warnings.report(`a field or member that was removed in ${request.path} can return`, this.logger);
+      }
     }
 
     if (isFailure(outcome) && outcome.retry !== 'never') {

@@ -29,6 +29,13 @@ PageOrder part_of(const PageOrder& order, const std::vector<ring::Arc>& arcs, bo
 }
 LookOrder part_of(const LookOrder& order, const std::vector<ring::Arc>&, bool) { return order; }
 
+/// False of a node that is known not to respond, so that a partial read does not wait for it. A
+/// prompt node that is silent in the survey has only failed to read its hints.
+bool may_respond(Coverage& coverage, NodeId node) {
+  const ReplicaSelector& selector = coverage.selector();
+  return coverage.survey().is_silent(node) ? selector.is_prompt(node) : selector.is_available(node);
+}
+
 /// Replaces `key` by what a page without values would list of its records in `later`.
 Status take_later_state(const MergedArc& later, MergedKey& key) {
   key = {std::move(key.data_key), {}, later.seen};
@@ -75,11 +82,16 @@ struct ArcReader::Window {
 
   /// Whom to ask for what. Empty: everybody needed has told, or too few are left for the first arc.
   Plan plan(Coverage& coverage, bool make_do) {
+    const auto is_left = [&coverage](NodeId node) {
+      return !coverage.has_failed(node) && may_respond(coverage, node);
+    };
     Plan plan;
     for (auto arc = arcs.begin(); arc != arcs.end(); ++arc) {
       for (ScanQuorum& quorum : arc->open) {
-        if (!make_do || coverage.left(quorum) >= quorum.needed) continue;
-        quorum.needed = coverage.left(quorum);
+        if (!make_do) break;
+        const auto left = static_cast<std::size_t>(std::ranges::count_if(quorum.replicas, is_left));
+        if (left >= quorum.needed) continue;
+        quorum.needed = left;
         arc->short_of = true;
       }
       if (arc->missing() == 0) continue;
@@ -143,18 +155,18 @@ Task<std::optional<Failure>> ArcReader::fill(Window& window, const Order& order,
   std::vector<std::vector<ring::Arc>> asked;  // by request
   coverage_.selector().refresh();
   while (!window.complete()) {
-    const Window::Wanted& first = window.arcs.front();
-    const std::size_t needed = first.told.size() + first.missing();
+    const Window::Wanted& unmet = *std::ranges::find_if(
+        window.arcs, [](const Window::Wanted& arc) { return arc.missing() > 0; });
+    const std::size_t responded = unmet.told.size(), needed = responded + unmet.missing();
     if (with.loop.clock().now() >= deadline) {
       for (const auto& late : fan_out.pending()) coverage_.failed(late.node);
-      co_return (coverage_.waits_for_slow() ? quorum_not_met : too_late)(first.told.size(), needed,
-                                                                         false);
+      co_return (coverage_.waits_for_slow() ? quorum_not_met : too_late)(responded, needed, false);
     }
     Window::Plan plan = window.plan(coverage_, terms_.make_do);
     if (window.complete()) break;
     if (plan.empty() && coverage_.wait_for_slow()) continue;
     if (plan.empty())
-      co_return coverage_.overload().value_or(quorum_not_met(first.told.size(), needed, false));
+      co_return coverage_.overload().value_or(quorum_not_met(responded, needed, false));
     std::vector<NodeId> nodes;
     for (const auto& [node, arcs] : plan) nodes.push_back(node);
     const NodeId bearer = coverage_.selector().order(nodes).front();  // brings the values
@@ -281,7 +293,7 @@ Task<bool> ArcReader::add_kept(Window& window, const cluster::View& view, PageOr
       for (const NodeId replica : quorum.replicas) regions.insert(view.region_of(replica));
     for (const cluster::RegionId region : regions)
       for (const NodeId node : holders.available(hint_sources(view, id, region)))
-        plan[node].push_back(arc.arc);
+        if (terms_.kept || may_respond(coverage_, node)) plan[node].push_back(arc.arc);
   }
   order.kept = true;
   const Instant until = std::min(deadline, with.loop.clock().now() + page_failover_time);

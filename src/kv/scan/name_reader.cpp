@@ -87,6 +87,18 @@ class NameReader::Requests {
     for (const auto& late : fan_out_.pending()) coverage.failed(late.node);
   }
 
+  /// Counts the responses for the first arc of `plan` that lacks one.
+  Failure timeout(const Plan& plan) {
+    for (ring::Arc arc = 0; arc < plan.needed.size(); ++arc) {
+      const auto late = std::ranges::count_if(plan.shares, [&](const auto& share) {
+        return share.second.arcs.contains(arc) && is_awaited(share.first, share.second);
+      });
+      if (late > 0)
+        return too_late(plan.needed[arc] - static_cast<std::size_t>(late), plan.needed[arc], false);
+    }
+    return too_late(0, 1, false);
+  }
+
   /// Merges the pages of the first plan that has them all.
   std::optional<ToldNames> merge() {
     for (const PlanPointer& plan : plans_) {
@@ -112,11 +124,13 @@ class NameReader::Requests {
     const auto has = [&share](ring::Arc arc) { return share.arcs.contains(arc); };
     return order_.within.empty() || std::ranges::any_of(order_.within, has);
   }
+  bool is_awaited(NodeId node, const Plan::Share& share) {
+    const Sent* const sent = find(node, share);
+    return is_wanted(share) && (sent == nullptr || !sent->page);
+  }
   bool has_pages(const Plan& plan) {
-    return std::ranges::all_of(plan.shares, [this](const auto& share) {
-      const Sent* const sent = find(share.first, share.second);
-      return !is_wanted(share.second) || (sent != nullptr && sent->page);
-    });
+    return std::ranges::none_of(
+        plan.shares, [this](const auto& share) { return is_awaited(share.first, share.second); });
   }
   Sent* find(NodeId node, const Plan::Share& share) {
     const auto found = std::ranges::find_if(sent_, [&](const Sent& sent) {
@@ -233,8 +247,7 @@ Task<Outcome<std::optional<ToldNames>>> NameReader::read(std::shared_ptr<const c
     if (with_.loop.clock().now() >= deadline) {
       const bool has_waited = coverage.waits_for_slow();
       requests.give_up(coverage);
-      if (!has_waited || is_viable())
-        co_return overload.value_or(too_late(0, plan->needed[order.only_arc.value_or(0)], false));
+      if (!has_waited || is_viable()) co_return overload.value_or(requests.timeout(*plan));
     }
     if (is_viable()) continue;
     coverage.selector().refresh();

@@ -63,7 +63,7 @@ x-shared:
     Ouro-Primaries: { required: true, schema: { type: string, pattern: "^[0-9]+$" }, description: How many of the responding replicas are primaries. }
     Ouro-May-Return: { schema: { enum: ["true"] }, description: "Of a delete without a context, a patch that removes a field or member, or a document's put, that reached no majority of the primaries, or did not hear from nodes that can have acknowledged a put by themselves, or may have missed a value from before its bucket was configured: an earlier value can come back. In a batch, the field may_return." }
     Ouro-Time: &time { schema: { type: string, pattern: "^[0-9]+$" }, description: "The cluster's time in microseconds since 1970, for a batch and for a write with an Idempotency-Key." }
-    Ouro-Missed: &missed { schema: { type: string }, example: "n3, n6", description: "Of a scan or a set: nodes that could not be consulted and are enough to hold all copies of a write, so keys may be missing." }
+    Ouro-Missed: &missed { schema: { type: string }, example: "n3, n6", description: "Of a scan or a set: nodes that are down or hold undelivered hints, and are enough to hold all copies of a write, so keys may be missing." }
     Ouro-Cluster: &cluster_id { schema: { type: string, pattern: '^[0-9a-f]{16}(\.[0-9a-f]{16})?$' }, description: "The value that names this cluster, if the request had `Ouro-Cluster: *`." }
     Ouro-Epoch: { required: true, schema: { type: string, pattern: "^[0-9]+$" } }
     Ouro-Siblings: { schema: { type: string, pattern: "^[0-9]+$" }, description: "The number of concurrent values, if there are several." }

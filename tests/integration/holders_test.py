@@ -1,10 +1,12 @@
 """What operators can do while a node is down, on real nodes."""
 import json
+import os
+import signal
 
-from cluster import ClusterTest, main, run_ouro, wait_until
+from cluster import ClusterTest, commit_staged, main, run_ouro, wait_until
 
 
-class HoldersTest(ClusterTest):
+class SevenNodes(ClusterTest):
     size = 7
 
     def attempt(self, *words):
@@ -18,15 +20,30 @@ class HoldersTest(ClusterTest):
     def status(self):
         return self.cluster.nodes[0].ask("GET", "/v1/cluster").json()
 
-    def stop(self, name):
-        def is_reachable():
+    def wait_for(self, name: str, reachable: bool) -> None:
+        def is_reachable() -> bool:
             return next(member["reachable"] for member in self.status()["members"] if member["name"] == name)
 
-        self.cluster.kill(name)
-        self.addCleanup(wait_until, is_reachable, 60, f"{name} is back")
-        self.addCleanup(self.cluster.start_node, name)
-        wait_until(lambda: not is_reachable(), 60, f"{name} is down")
+        wait_until(lambda: is_reachable() == reachable, 60, f"{name} is {'back' if reachable else 'down'}")
 
+    def stop(self, name):
+        self.cluster.kill(name)
+        self.addCleanup(self.wait_for, name, True)
+        self.addCleanup(self.cluster.start_node, name)
+        self.wait_for(name, False)
+
+    def freeze(self, name: str) -> None:
+        pid = self.cluster.pid(name)
+        self.assertNotEqual(pid, 0)
+        os.kill(pid, signal.SIGSTOP)
+        self.addCleanup(self.wait_for, name, True)
+        self.addCleanup(os.kill, pid, signal.SIGCONT)
+
+    def replicas(self, key: str) -> list[str]:
+        return self.cluster.nodes[0].ask("GET", f"/v1/ring/locate/b/{key}").json()["preference_list"]
+
+
+class HoldersTest(SevenNodes):
     def test_doctor_recommends_the_limit_and_all_nodes_settle(self):
         self.assertEqual(self.status()["fallback_nodes"], "n")
         self.ouro("cluster", "fallback-nodes", "all")
@@ -112,6 +129,68 @@ class HoldersTest(ClusterTest):
         self.stop("n7")
         wait_until(warns, 20, "n1 notices")
         check(True)
+
+
+class FrozenNodesTest(SevenNodes):
+    def test_a_partial_scan_does_not_wait_for_nodes_that_are_down(self) -> None:
+        node = self.cluster.nodes[0]
+        keys = [f"k{number:02}" for number in range(60)]
+        for key in keys:
+            self.assertEqual(node.put(key, "x", bucket="b", query="?w=3").status, 201)
+        frozen = [name for name in self.replicas(keys[0]) if name != node.name][:2]
+        for name in frozen:
+            self.freeze(name)
+        for name in frozen:
+            self.wait_for(name, False)
+        # The timeout is shorter than the time after which a scan gives up on a replica.
+        for query, expected in ("", keys), ("&values=1&reverse=1", keys[::-1]), ("&prefix=k07", ["k07"]):
+            answer = node.ask("GET", f"/v1/kv/b?partial=1&timeout=1900{query}")
+            self.assertEqual(answer.status, 200, answer)
+            page = answer.json()
+            self.assertEqual(([item["key"] for item in page["items"]], page["partial"]), (expected, True))
+
+    def test_a_timeout_counts_the_responses_of_an_arc_that_lacks_one(self) -> None:
+        for name, order in ("n3", "token"), ("n4", "token"), ("n5", "key"):
+            with self.subTest(name):
+                self.freeze(name)
+                answer = self.cluster.nodes[0].ask("GET", f"/v1/kv/empty?r=3&order={order}&timeout=1000")
+                self.doCleanups()
+                self.assert_problem(answer, 504, "timeout")
+                self.assertIn("(2 of 3 required replicas)", answer.json()["detail"])
+
+
+class FormerReplicasTest(SevenNodes):
+    def test_a_scan_names_live_nodes_whose_hints_are_the_only_copies(self) -> None:
+        node = self.cluster.nodes[0]
+        self.ouro("bucket", "set", "b", "placement=/")
+        places = {key: set(self.replicas(key)) for key in (f"{number}/k" for number in range(400))}
+        lists = [names for names in places.values() if node.name not in names]
+        replicas = max(lists, key=lists.count)
+        keys = [key for key, names in places.items() if names == replicas]
+        self.ouro("hints", "pause")
+        for name in replicas:
+            self.stop(name)
+        for key in keys:
+            self.assertEqual(node.put(key, "x", bucket="b").status, 201)
+        self.doCleanups()
+        for other in self.cluster.nodes:
+            if other.name not in replicas:
+                self.ouro("cluster", "weight", other.name, "1000")
+        commit_staged(node, 120)
+        key = next(key for key in keys if len(replicas.intersection(self.replicas(key))) < 2)
+
+        page = node.ask("GET", f"/v1/kv/b?prefix={key}")
+        self.assertEqual((page.status, page.json().get("items")), (200, []), page)
+        command = "export", "b", "--prefix", key
+        export = self.attempt(*command)
+        self.assertEqual(export.returncode, 5)
+        self.assertIn(page.headers["ouro-missed"].encode(), export.stderr)
+        self.assertIn(b"undelivered hints", export.stderr)
+        self.assertNotIn(b"lost", export.stderr)
+
+        self.ouro("hints", "resume")
+        wait_until(lambda: self.attempt(*command).returncode == 0, 60, "the hints are delivered")
+        self.assertEqual(json.loads(self.ouro(*command))["key"], key)
 
 
 if __name__ == "__main__":

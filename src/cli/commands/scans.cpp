@@ -81,7 +81,8 @@ bool accept_missed(const sdk::Pager& pager, bool must_be_complete, bool& warned)
   if (must_be_complete)
     say_error(
         text,
-        "retry when these nodes are up or declared lost (ouro cluster lost), or pass --partial");
+        "these nodes are down or hold undelivered hints: retry when they are up and have delivered "
+        "them (ouro hints list), or pass --partial");
   else if (!std::exchange(warned, true))
     say("warning: " + text);
   return !must_be_complete;

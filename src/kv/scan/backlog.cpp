@@ -22,18 +22,41 @@ bool is_spare_hint(std::string_view row, const cluster::Replicas& replicas, Node
   return casts_no_vote(replicas, holder) && hint_owners(row) == owners_name(replicas);
 }
 
+/// Moves `rows` past the hints in arcs of which `target` is a replica. False if no other is left.
+bool seek_foreign_arc(engine::Iterator& rows, NodeId target, const cluster::View& view,
+                      unsigned family) {
+  const std::uint32_t arc_count = view.ring().arc_count();
+  while (rows.valid()) {
+    const Result<HintKey> row = parse_hint_key(rows.key());
+    if (!row) return true;
+    const ring::Arc first = view.arc_of(row->token);
+    ring::Arc arc = first;
+    while (arc < arc_count && view.replicas(arc, family).contains(target)) ++arc;
+    if (arc == first || arc == arc_count) return arc == first;
+    std::string start = hint_prefix(target);
+    put_big64(start, ring::first_token(arc, arc_count));
+    rows.seek(start);
+  }
+  return false;
+}
+
 Status add_backlog_of(NodeId target, engine::Db& db, const cluster::View& view,
                       const BacklogQuery& query, NodeId self, Backlog& backlog) {
   std::string prefix = hint_prefix(target);
   if (query.token) put_big64(prefix, *query.token);
   const bool all = query.bucket.empty();
   std::size_t visited = 0;
+  bool reported = false;  // from then on, only misplaced hints matter
   const auto rows = db.scan(hints_table, {prefix, prefix_end(prefix)});
-  for (rows->seek_to_first(); rows->valid() && visited < backlog_bytes_max; rows->next()) {
+  for (rows->seek_to_first(); rows->valid() && visited < 2 * backlog_bytes_max; rows->next()) {
+    reported = reported || visited >= backlog_bytes_max;
+    if (reported &&
+        (all || !seek_foreign_arc(*rows, target, view, view.bucket(query.bucket).family())))
+      break;
     visited += rows->key().size() + rows->value().size();
     const Result<HintKey> row = parse_hint_key(rows->key());
     if (row && row->form == HintForm::reference) {  // it never was a vote
-      if (all) break;
+      reported = reported || all;
       continue;
     }
     const Result<DataKey> key = parse_data_key(hint_data_key(rows->value()));
@@ -42,10 +65,12 @@ Status add_backlog_of(NodeId target, engine::Db& db, const cluster::View& view,
     const unsigned family = view.bucket(key->bucket).family();
     const cluster::Replicas replicas = view.replicas(view.arc_of(key->token), family);
     if (!all && is_spare_hint(rows->value(), replicas, self)) continue;
-    if (replicas.contains(target)) break;
-    backlog.misplaced = true;
+    if (replicas.contains(target))
+      reported = true;
+    else
+      backlog.misplaced = true;
   }
-  if (rows->valid()) backlog.targets.push_back(target);
+  if (reported || rows->valid()) backlog.targets.push_back(target);
   // The hints that were not read may be for a node that has left.
   if (rows->valid() && view.node(target) == nullptr) backlog.misplaced = true;
   return rows->status();

@@ -3,6 +3,7 @@
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/storage_key.hpp"
+#include "kv/model/types/member_key.hpp"
 #include "runtime/coroutine.hpp"
 
 namespace ouro::kv {

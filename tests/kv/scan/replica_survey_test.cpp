@@ -2,7 +2,12 @@
 #include "kv/scan/replica_survey.hpp"
 
 #include "cluster/state/state_view.hpp"
+#include "kv/hints/hint.hpp"
+#include "kv/model/storage_key.hpp"
 #include "kv/scan/coverage.hpp"
+#include "kv/storage/tables.hpp"
+#include "tests/kv/samples.hpp"
+#include "tests/kv/transfer_steps.hpp"
 #include "tests/support/catch.hpp"
 
 namespace ouro::kv::replica_survey_test {
@@ -49,6 +54,43 @@ TEST_CASE("each silent fallback node takes one more complete replica") {
   SECTION("a replica is incomplete") { survey.add(other_fallback, Backlog{{third}}); }
   SECTION("a hint is for a former replica") { survey.add(second, Backlog{{}, true}); }
   CHECK(verdict_of(survey) == Completeness::unknown);
+}
+
+TEST_CASE("a hint for a former replica is found behind hints for a current one") {
+  const auto view = view_with(5);
+  Transfer nodes;
+  engine::Db& db = nodes.a().db();
+  const auto keep = [&](ring::Arc arc, const std::string& bucket, std::size_t bytes) {
+    Hint hint;
+    hint.target = second;
+    hint.data_key = data_key({ring::first_token(arc, 16), bucket, 0, "k"});
+    hint.n = 3;
+    hint.dot = dot(first, 1);
+    hint.frame.live = {sibling(hint.dot, std::string(bytes, 'v'))};
+    hint.frame.context.add(hint.dot);
+    hint.frame.names = {hint.dot};
+    engine::Batch batch;
+    batch.put(hints_table, hint_key(hint), joined(encode_hint(hint)).view());
+    REQUIRE(db.commit_sync(std::move(batch), engine::Durability::memory));
+  };
+  const auto next_arc = [&](ring::Arc arc, bool replicated) {
+    while (arc < 16 && view->replicas(arc, 3).contains(second) != replicated) ++arc;
+    REQUIRE(arc < 16);
+    return arc;
+  };
+  const auto is_misplaced = [&] {
+    const Result<Backlog> backlog = read_backlog(db, *view, {"b"}, fallback);
+    REQUIRE(backlog);
+    CHECK(backlog->targets == std::vector{second});
+    return backlog->misplaced;
+  };
+  const ring::Arc current = next_arc(0, true), former = next_arc(current, false);
+  SECTION("of the same bucket") { keep(current, "b", 1); }
+  SECTION("of another, beyond the bound") { keep(current, "other", backlog_bytes_max); }
+  keep(former, "other", 1);
+  CHECK_FALSE(is_misplaced());
+  keep(former, "b", 1);
+  CHECK(is_misplaced());
 }
 
 bool hides_put(const ReplicaSurvey& survey, std::uint32_t nodes, std::size_t votes) {

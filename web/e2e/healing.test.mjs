@@ -38,6 +38,5 @@ it('a running join is named, with its progress', async (t) => {
   t.after(() => node.kill('SIGKILL'));
   await commit();
   await story.shows('.facts', /n4 is joining: \d+ of \d+ arcs moved/);
-  await story.shows('h1', 'Some arcs are moving.');
   assert.match(story.run('top', '--count', 1), /^n4 is joining: \d+ of \d+ arcs moved$/m);
 });

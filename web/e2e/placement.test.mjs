@@ -68,6 +68,6 @@ it('without a quorum, requests show as failures and a strong key as unknown', as
   await open('overview');
   await until(async () => {
     await (await demo.ask('/v1/kv/siblings/k')).arrayBuffer();
-    return /are failing[^]*GET 0\s*PUT 0\s*DELETE 0\s*failed [1-9]/.test(await page.locator('main').innerText());
+    return /are failing[^]*GET 0\s*PUT 0\s*DELETE 0\s*scan, query 0\s*failed [1-9]/.test(await page.locator('main').innerText());
   }, 'the overview shows failures and no traffic');
 });

@@ -296,7 +296,7 @@ std::optional<Message> ReplicaService::cached_reply(const MessageView& fetch) {
   FetchAnswer answer =
       fetch_answer(with_.reader, *order, std::move(local->object), std::move(local->seen));
   answer.unconfirmed = unconfirmed;
-  return encode_fetch_reply(std::move(answer), view->epoch());
+  return encode_fetch_reply(answer, view->epoch());
 }
 
 Message ReplicaService::cached_replies(const Message& fetches) {
@@ -327,7 +327,7 @@ Task<Message> ReplicaService::answer_fetch(Message request, Instant deadline) {
   if (!arc) co_return encode_fetch_reply(arc.error(), epoch);
   load_.read(*arc);
   Result<FetchAnswer> answer = co_await fetch_local(with_, *arc, std::move(*order), deadline);
-  co_return encode_fetch_reply(std::move(answer), epoch);
+  co_return encode_fetch_reply(answer, epoch);
 }
 
 // Asked of a node that is no replica, and perhaps stood in for one.
@@ -343,7 +343,7 @@ Task<Message> ReplicaService::answer_kept(FetchOrder order, Instant deadline) {
     co_return encode_fetch_reply(changed, view->epoch());
   }
   Result<FetchAnswer> answer = co_await fetch_local(with_, arc, std::move(order), deadline);
-  co_return encode_fetch_reply(std::move(answer), view->epoch());
+  co_return encode_fetch_reply(answer, view->epoch());
 }
 
 // A request of an older epoch may be for replicas that are none any more; of a newer one, for what

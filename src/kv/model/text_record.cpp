@@ -388,13 +388,12 @@ Result<TextRecordParts> split_text_record(std::string_view record) {
   if (!parsed) return parsed.error();
   const SharedBytes values(std::move(parsed->values.bytes));
   const std::vector<std::size_t>& ends = parsed->values.ends;
-  Sibling& root = parsed->root.live.front();
-  const std::uint64_t expires = root.expires;
+  const std::uint64_t expires = parsed->root.live.front().expires;
   Object object{{}, std::move(parsed->root.rest)};
   object.live.reserve(parsed->rows.size());
   for (const FieldRow& row : parsed->rows) {
-    if (row.place == 0) {
-      object.live.push_back(std::move(root));
+    if (row.place == 0) {  // only one row has it
+      object.live.push_back(std::move(parsed->root.live.front()));
       continue;
     }
     Sibling& entry = object.live.emplace_back();

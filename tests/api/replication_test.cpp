@@ -67,6 +67,12 @@ TEST_CASE("the verdict names the buckets that fail, unless all do") {
   CHECK(all.judged().sentence.starts_with("0 of "));
 }
 
+TEST_CASE("the verdict leaves the count of moving arcs to the progress of the change") {
+  Reports all;
+  all.members[n1].arcs.states = {{{n2, 0}, ReplicaState::moving}};
+  CHECK(all.judged().sentence.ends_with("arcs are available. Some arcs are moving."));
+}
+
 TEST_CASE("a replica is behind if any node says so, and that needs no operator") {
   Reports all;
   std::string expected;

@@ -42,7 +42,7 @@ async function shoot(name, hash) {
   await sleep(hash === 'overview' ? 7000 : 2000); // the first request for sizes only starts their measurement
   await page.getByText('Loading…').first().waitFor({ state: 'hidden', timeout: 120_000 });
   const file = `${folder}${name}-light`;
-  await page.screenshot({ path: `${file}.png`, fullPage: name === 'overview' });
+  await page.screenshot({ path: `${file}.png`, fullPage: hash === 'overview' });
   taken.push(file);
   await page.close();
 }

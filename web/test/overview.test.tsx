@@ -39,7 +39,7 @@ it("the data, Ouro's files and the file system each have their own label", async
     '/v1/encryption': { nodes: [{ node: 'n1', keys }, { node: 'n2', keys }, { node: 'n3', stale: true }] },
   });
   await vi.waitFor(() => expect(texts('.facts li')).toEqual(expect.arrayContaining([
-    'Data: about 1,200 keys, 60.0 MiB, uncompressed and counting each key once. Some may be missing',
+    'Data: about 1,200 keys, 60.0 MiB, uncompressed and counting each key once. The count may be incomplete',
     "Ouro's files: 6.0 MiB on 2 of 3 nodes, counting all replicas and logs",
   ])), 4000);
   expect(column("Ouro's files")).toEqual(['3.0 MiB', '3.0 MiB', '–']);

@@ -33,7 +33,7 @@ export function Stored({ files, nodes }: { files: Map<string, number>; nodes: nu
       {stored && (
         <li>
           Data: about <b>{stored.keys !== undefined && `${plural(stored.keys, 'key')}, `}{bytes(stored.bytes)}</b>, uncompressed and counting each key once
-          {stored.partial && '. Some may be missing'}
+          {stored.partial && '. The count may be incomplete'}
         </li>
       )}
       {files.size > 0 && (

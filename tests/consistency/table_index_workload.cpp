@@ -148,7 +148,9 @@ class TableIndexWorkload final : public Workload {
         {{"TableName", table}, {"IndexName", index}, {"Limit", 2}, {"ScanIndexForward", forward}});
     std::string condition;
     for (const std::string& attribute : tested) {
-      condition.append(condition.empty() ? "" : " AND ").append(attribute + " = :" + attribute);
+      condition.append(condition.empty() ? "" : " AND ")
+          .append(attribute)
+          .append(" = :" + attribute);
       call.request["ExpressionAttributeValues"][":" + attribute] = wanted[attribute];
     }
     call.request["KeyConditionExpression"] = condition;

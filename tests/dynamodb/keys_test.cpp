@@ -4,6 +4,8 @@
 #include "tests/support/catch.hpp"
 #include "tests/support/seeds.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <cstddef>
@@ -201,20 +203,25 @@ Condition random_composite_condition(const KeySchema& schema, const Item& pivot,
     const std::string constant = std::string(":").append(std::to_string(at));
     const Value& value = *find(pivot, attribute);
     std::vector bounds{value};
-    std::vector tests{attribute + " = " + constant};
+    std::vector tests{fmt::format("{} = {}", attribute, constant)};
     if (at + 1 == count && at >= schema.partition_count) {
       for (const char* op : {" < ", " <= ", " > ", " >= "})
-        tests.push_back(attribute + op + constant);
-      tests.push_back(attribute + " BETWEEN " + constant + " AND :" + std::to_string(count));
+        tests.push_back(fmt::format("{}{}{}", attribute, op, constant));
+      tests.push_back(fmt::format("{} BETWEEN {} AND :{}", attribute, constant, count));
       if (value.type != Type::number)
-        tests.push_back("begins_with(" + attribute + ", " + constant + ")");
+        tests.push_back(fmt::format("begins_with({}, {})", attribute, constant));
     }
     const std::string& test = tests[random.below(tests.size())];
     if (test.find("BETWEEN") != std::string::npos)
       bounds.push_back(random_scalar(value.type, random));
     std::ranges::sort(bounds, precedes);
     for (const Value& bound : bounds) append_stored(values += values.empty() ? "" : ",", bound);
-    text = text.empty() ? test : random.one_in(2) ? text + " AND " + test : test + " AND " + text;
+    if (text.empty())
+      text = test;
+    else if (random.one_in(2))
+      text += " AND " + test;
+    else
+      text.insert(0, test + " AND ");
   }
   return *expression("Condition", text, values)->condition;
 }

@@ -131,7 +131,7 @@ TEST_CASE("a keys-only index is listed without reading its items", "[table_pages
   const double with_items = orders.blocks_read();
   const json listed = orders.call("Query", query_of("keys")).at("Items");
   REQUIRE(with_items - at_first >= item_count);
-  CHECK(orders.blocks_read() - with_items < item_count / 2);
+  CHECK(orders.blocks_read() - with_items < item_count / 2.0);
   REQUIRE(expected.size() == item_count);
   for (json& item : expected) item.erase("note");
   CHECK((listed == expected));

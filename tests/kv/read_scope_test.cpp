@@ -147,7 +147,7 @@ TEST_CASE("an unconfirmed replica needs the witnesses of its own list only") {
   CHECK(read.state() == ReadState::waiting);
 }
 
-static Coverage coverage_on(NodeId self, const Regions& t, NodeId down = {}) {
+Coverage coverage_on(NodeId self, const Regions& t, NodeId down = {}) {
   return Coverage(ReplicaSelector(self, ReadDemand::range, [self, &t, down](NodeId node) {
     return PeerStatus{.reachable = node != down, .remote = !t.view->same_region(node, self)};
   }));

@@ -59,7 +59,8 @@ class NineNodes {
   }
   void put(NodeId at, kv::KeyName name, std::string value, unsigned w) {
     kv::Put put{std::move(name), SharedBytes(std::move(value)), "text/plain", {}, w, {}};
-    REQUIRE(run(cluster.put(at, std::move(put), 5s)).has_value());
+    const auto written = run(cluster.put(at, std::move(put), 5s));
+    REQUIRE(written.has_value());
   }
 
   /// Leaves the acknowledged key "p/new" only in hints, whose delivery is paused. So is

@@ -82,6 +82,7 @@ std::vector<IndexSpec> table_indexes(const cluster::TableSet& tables) {
     const std::string prefix = dynamodb::table_prefix(name);
     for (const cluster::TableIndex& index : table->indexes) {
       std::vector<std::string> attributes;
+      attributes.reserve(index.key.attributes.size());
       for (const cluster::KeyAttribute& attribute : index.key.attributes)
         attributes.push_back(static_cast<char>(attribute.type) + attribute.name);
       for (std::size_t at = 1; at < index.key.partition_count; ++at)

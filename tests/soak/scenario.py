@@ -76,6 +76,9 @@ class Scenario:
         self.check_calls()
         cluster.expect("the replicas are equal", self.differing_replicas)
         cluster.expect("the disk keeps its bound", self.disk_problems)
+        for consumer in self.consumers:
+            if isinstance(consumer, Trigger):
+                self.report.guard("the dead letters are deleted", consumer.delete_letters)
         cluster.expect("doctor reports nothing", lambda: checks.doctor_is_silent(cluster.doctor()))
         self.report.say(f"peak memory {max(each.peak_memory for each in cluster.running()) >> 20} MiB; "
                         f"files {sum(map(self.stored_bytes, cluster.running())) >> 20} MiB "

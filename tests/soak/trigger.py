@@ -110,6 +110,17 @@ class Trigger:
         time.sleep(RESTART_SECONDS)
         self.restarting.clear()
 
+    def delete_letters(self) -> None:
+        """As an operator does whom doctor has told of them."""
+        self.check_caught_up()
+        if not self.poison:
+            return
+        self.cluster.expect("doctor reports the dead letters", lambda: checks.doctor_reports(
+            self.cluster.doctor(), "mirror", rf"\({len(self.poison)} at its last report\).*trigger_dead_letters"))
+        self.cluster.insist("del", CHECKPOINTS, "--prefix", self.letter_prefix)
+        with self.mutex:
+            self.poison.clear()
+
     def check_caught_up(self):
         self.cluster.expect("the trigger's mirror equals the table", lambda: checks.same_contents(
             dict(self.copy.contents), self.orders.contents(self.cluster, HOME)))

@@ -132,6 +132,14 @@ def rebuilt(name, autopilot, status, reasons=()):
     return [f"{name} is not out"] * (name in owners) + ["a change is running"] * bool(status["change"])
 
 
+def waits_for_majority(name, status, findings):
+    """This node's arcs have moved, and its shards cannot, which doctor explains: Raft needs a majority for that."""
+    change = status["change"]
+    return bool(change and any(action["node"] == name for action in change["actions"])
+                and change["phases"]["after"] == change["arcs"] and change["waits_for_shards"]
+                and any(finding["code"] == "shard_no_majority" for finding in findings))
+
+
 def fair_share(name, names, shards):
     """Of the replicas and the leaders that these nodes have, this one has its share, to within one."""
     roles = {"replicas": [voter for shard in shards for voter in shard["voters"] if voter in names],

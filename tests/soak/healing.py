@@ -23,6 +23,8 @@ def not_taken_out(cluster, machine):
     reasons = ["too_few_nodes"] * (machine.region == REMOTE) + ["change_stuck"] * cluster.round.resizes
     if cluster.failing() - {machine.name}:
         reasons += ["too_many_down", "too_few_nodes", "sole_copy", "receiver_down", "change_stuck"]
+        if checks.waits_for_majority(machine.name, cluster.document("/v1/cluster"), cluster.advice()):
+            return []
     return not_rebuilt(cluster, machine, reasons)
 
 

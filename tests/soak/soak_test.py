@@ -204,6 +204,14 @@ class Checks(unittest.TestCase):
         self.assert_separates(lambda changes: checks.doctor_reports([{**down, **changes}], "n1", "node_down"),
                               {}, {"grade": "ok"}, {"what": "n12 is down"}, {"code": "node_slow"})
 
+    def test_only_shards_without_a_majority_excuse_a_running_change(self):
+        def problems(changes):
+            change = {"actions": [{"node": "n1"}], "arcs": 2, "phases": {"after": 2}, "waits_for_shards": 1, **changes}
+            findings = [{"code": change.get("code", "shard_no_majority")}]
+            return [] if checks.waits_for_majority("n1", {"change": change}, findings) else ["it runs"]
+        self.assert_separates(problems, {}, {"arcs": 3}, {"waits_for_shards": 0}, {"code": "shard_degraded"},
+                              {"actions": [{"node": "n2"}]})
+
     def test_a_volume_that_is_unexpectedly_corrupt_or_empty_fails(self):
         corrupt, empty = 'msg="database is corrupt; repairing it"', 'msg="node has a fault" code=replacing'
         self.assert_separates(checks.volume_is_intact, 'msg="node started"', corrupt, empty)

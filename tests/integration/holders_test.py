@@ -113,6 +113,11 @@ class HoldersTest(SevenNodes):
             for words in (["members", "remove", "set", keys["set"], "a"],
                           ["patch", "document", keys["document"], '{"a":null}']):
                 self.assertEqual(b"can return" in self.attempt(*words).stderr, hidden, words)
+            self.assertEqual(b"may be missing" in self.attempt("get", "set", keys["set"]).stderr, hidden)
+            imported = run_ouro("import", "-", "--bucket", "document", "--format", "json-object",
+                                *self.cluster.cli_flags(),
+                                stdin=json.dumps({keys["document"]: {"a": 1}}).encode())
+            self.assertEqual((imported.returncode, b"can return" in imported.stderr), (0, hidden), imported.stderr)
             summaries = [json.loads(self.ouro(*words, "--json")) for words in (
                 ["del", "document", "--prefix", prefix + "absent"], ["get", "set", keys["set"]],
                 ["query", "document", "--scan", json.dumps({"prefix": prefix, "count": True})])]

@@ -6,6 +6,7 @@
 #include "base/shell_words.hpp"
 #include "cli/commands/delete_prefix.hpp"
 #include "cli/commands/member_pages.hpp"
+#include "cli/commands/scans.hpp"
 #include "cli/commands/type_hints.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
@@ -297,6 +298,8 @@ int report_key_response(const Result<client::Answer>& answer, const KeyCommand& 
         fmt::format("warning: the {} did not hear from enough nodes, so {} can return; "
                     "repeat it with --consistency strict once they are back and have caught up",
                     deletes ? "delete" : "write", deletes ? "the value" : "what it removed"));
+  if (const std::string_view missed = answer->field("Ouro-Missed"); !missed.empty())
+    say("warning: " + missed_text(missed));
   if (command.verbose) tell_details(*answer);
   const bool shows = answer->ok() || (answer->status == 300 && command.siblings);
   if (!shows) return report_key_failure(answer, command);

@@ -85,7 +85,8 @@ int change_members(const MemberArguments& arguments, const char* change) {
 }
 
 int list_members(const MemberArguments& arguments) {
-  const Request request = key_request(arguments, "GET");
+  Request request = key_request(arguments, "GET");
+  request.fields.emplace_back("Ouro-Type", "set");  // for --curl, as for_each_member() sends it
   return with_client(arguments.reach, request, [&](client::Client& client) -> int {
     std::uint64_t printed = 0;
     bool written = true;

@@ -74,10 +74,13 @@ std::string cursor_after(const Json& page) {
   return page.value("more", false) ? page.at("cursor").get<std::string>() : std::string();
 }
 
+std::string missed_text(std::string_view missed) {
+  return "keys may be missing, because their only copies may be on " + escaped(missed);
+}
+
 bool accept_missed(const sdk::Pager& pager, bool must_be_complete, bool& warned) {
   if (pager.missed().empty()) return true;
-  const std::string text =
-      "keys may be missing, because their only copies may be on " + escaped(pager.missed());
+  const std::string text = missed_text(pager.missed());
   if (must_be_complete)
     say_error(
         text,

@@ -41,6 +41,9 @@ std::string for_standard_output(std::string text);
 /// The cursor of the page that follows; empty if there is none.
 std::string cursor_after(const Json& page);
 
+/// Explains the value of Ouro-Missed.
+std::string missed_text(std::string_view missed);
+
 /// If a page had Ouro-Missed, reports that, unless `warned`. False if the command must fail.
 bool accept_missed(const sdk::Pager& pager, bool must_be_complete, bool& warned);
 

@@ -264,6 +264,7 @@ bool Importer::run_counter_step(std::vector<QueuedWrite>& writes, std::string Qu
   auto next = results->begin();
   for (QueuedWrite& write : std::exchange(writes, {})) {
     const Json* const result = (write.*step).empty() ? nullptr : &*next++;
+    if (result != nullptr && result->contains("may_return")) may_return_ = true;
     if (result == nullptr || result->value("status", 500U) == accepted_status ||
         check_result(write.origin, *result))
       writes.push_back(std::move(write));
@@ -297,6 +298,7 @@ bool Importer::send_queue() {
       if (!restore(*write.document, limits_of(write.document->bucket))) return false;
     } else if (results && check_result(write.origin, (*results)[i])) {
       count_stored(write.origin);
+      if ((*results)[i].contains("may_return")) may_return_ = true;
     } else if (probed && !write.reset.empty()) {
       left_deleted = true;
       transient = transient || (results && is_transient_failure((*results)[i]));
@@ -391,6 +393,10 @@ std::string Importer::summary() const {
         first_repeated_.line);
   if (converted_)
     text += "\nwarning: the bucket has no type, so documents and counters become plain values";
+  if (may_return_)
+    text +=
+        "\nwarning: the import did not hear from enough nodes, so replaced fields and counts can "
+        "return; repeat it once they are back and have caught up";
   if (flattened_ > 0)
     text += fmt::format(
         "\nwarning: the bucket does not keep siblings, so only the newest value of {} key{} is "

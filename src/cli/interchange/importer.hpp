@@ -110,7 +110,8 @@ class Importer {
   boost::unordered_flat_set<std::uint64_t> key_hashes_;  // of the first keys
   std::uint64_t repeated_ = 0;
   Origin first_repeated_;
-  bool converted_ = false;  // a typed record became a plain value in a bucket without properties
+  bool converted_ = false;   // a typed record became a plain value in a bucket without properties
+  bool may_return_ = false;  // a write or a counter's reset had Ouro-May-Return
   int failure_code_ = 0;
   std::optional<std::uint64_t> unavailable_line_;
 };

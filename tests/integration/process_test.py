@@ -183,17 +183,18 @@ class Memory(ProcessTest):
     def test_bodies_beyond_the_budget_are_not_read(self):
         server = self.server(loops=2)
         server.start("--memory-mib", "64")
-        head = b"PUT /v1/kv/b/k?timeout=60000 HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n" % (8 * MIB)
-        unfinished = memoryview(head + b"x" * (8 * MIB - 1))
+        head = b"PUT /v1/kv/%s/k?timeout=60000 HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n"
+        # One tenant alone does not get the whole budget.
+        unfinished = [memoryview(head % (bucket, 8 * MIB) + b"x" * (8 * MIB - 1)) for bucket in (b"b", b"c")]
         with contextlib.ExitStack() as stack:
             sent = {stack.enter_context(socket.create_connection((server.node.host, server.node.port))): 0
                     for _ in range(64)}
 
             def two_are_read_and_the_others_wait():
-                for wire in sent:
+                for number, wire in enumerate(sent):
                     with contextlib.suppress(BlockingIOError):
-                        sent[wire] += wire.send(unfinished[sent[wire]:], socket.MSG_DONTWAIT)
-                return (list(sent.values()).count(len(unfinished)) >= 2
+                        sent[wire] += wire.send(unfinished[number % 2][sent[wire]:], socket.MSG_DONTWAIT)
+                return (list(sent.values()).count(len(unfinished[0])) >= 2
                         and self.metric(server, "ouro_http_bodies_waiting") == 62)
 
             wait_until(two_are_read_and_the_others_wait, 40, "the budget of 16 MiB is used up")

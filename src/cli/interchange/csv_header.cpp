@@ -31,9 +31,14 @@ std::size_t filled_width(const CsvRow& row) {
       row.cells.rend() - std::find_if_not(row.cells.rbegin(), row.cells.rend(), is_blank_cell));
 }
 
+/// `row` was read without padding, so a quote after a space has not kept its cell together.
 bool is_padded(const CsvRow& row) {
-  const auto has_space = [](const std::string& cell) { return cell.starts_with(' '); };
-  return row.cells.size() > 1 && std::all_of(row.cells.begin() + 1, row.cells.end(), has_space);
+  for (std::size_t i = 1; i < row.cells.size(); ++i) {
+    const std::string& cell = row.cells[i];
+    if (!cell.starts_with(' ')) return false;
+    if (cell.starts_with(" \"") && std::ranges::count(cell, '"') % 2 == 1) break;
+  }
+  return row.cells.size() > 1;
 }
 
 std::string possible_delimiters(const ImportOptions& options) {
@@ -150,16 +155,21 @@ struct RowSample {
   std::size_t fitting = 0;  ///< Rows with as many columns as the options name.
 };
 
-RowSample sample_rows(std::string_view preview, char delimiter, const ImportOptions& options) {
-  RowSample sample{{delimiter, true, options.skip_comments}};
+std::vector<CsvRow> first_rows(std::string_view preview, const CsvDialect& dialect) {
+  std::vector<CsvRow> rows;
   TextInput input(source_of(preview));
-  for (std::size_t i = 0; i < header_sample_rows && input.peek(); ++i) {
-    const Result<CsvRow> row = read_csv_row(input, {delimiter, false, options.skip_comments});
-    if (!row || filled_width(*row) == 0) continue;
-    sample.dialect.padded = sample.dialect.padded && is_padded(*row);
-    const std::size_t width = options.columns.size();
-    if (filled_width(*row) <= width && width <= row->cells.size()) ++sample.fitting;
-  }
+  for (std::size_t i = 0; i < header_sample_rows && input.peek(); ++i)
+    if (Result<CsvRow> row = read_csv_row(input, dialect); row && filled_width(*row) > 0)
+      rows.push_back(*std::move(row));
+  return rows;
+}
+
+RowSample sample_rows(std::string_view preview, char delimiter, const ImportOptions& options) {
+  RowSample sample{{delimiter, false, options.skip_comments}};
+  sample.dialect.padded = std::ranges::all_of(first_rows(preview, sample.dialect), is_padded);
+  const std::size_t width = options.columns.size();
+  for (const CsvRow& row : first_rows(preview, sample.dialect))
+    if (filled_width(row) <= width && width <= row.cells.size()) ++sample.fitting;
   return sample;
 }
 

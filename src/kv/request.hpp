@@ -152,8 +152,8 @@ struct Written {
   Epoch epoch = 0;
   unsigned primaries = 0;  ///< How many of those that have it are primaries; others keep hints.
   std::string sum{};       ///< Of a counter, at the coordinator after the write, in decimal.
-  /// Of a Remove without a context: nodes that it did not hear from can have acknowledged a put by
-  /// themselves. Not sent between nodes.
+  /// Of a write that removes what it finds: nodes that it did not hear from can have acknowledged a
+  /// put by themselves. Not sent between nodes.
   bool may_have_missed = false;
 };
 

@@ -98,7 +98,7 @@ struct OperationResult {
   std::string context{};
   std::uint64_t count = 0;    ///< Of the keys in a range that were read or removed.
   std::vector<Item> items{};  ///< Of a range that was read, in key order.
-  bool may_return = false;    ///< Of a remove; see Bucket::remove().
+  bool may_return = false;    ///< Of a write that removes; see Bucket::remove().
 };
 
 /// A condition of a transaction. `op` is "==" or "!=", and for numbers and counts also "<", "<=",

@@ -70,6 +70,16 @@ class Addresses(unittest.TestCase):
         self.assertIn(nodes.pick(()), near)
         self.assertRaises(ValueError, ouro.Client, region="eu", discover=False)
 
+    def test_a_retry_reaches_each_node_of_its_region_although_other_calls_keep_one_in_use(self):
+        near = [Node.parse(name) for name in "abc"]
+        for preferred, expected in ((near, near * 4), ([], [*near, Node.parse("x")] * 3)):
+            nodes = NodeList([*near, Node.parse("x")])
+            nodes.prefer(preferred)
+            failed_on = []
+            for _ in expected:
+                failed_on.append(nodes.pick((), failed_on))
+            self.assertCountEqual(failed_on, expected)
+
     def test_a_client_returns_to_its_failed_region_only_once_that_is_reachable(self):
         transport, near = ouro.Client("x,y", region="eu")._transport, Node.parse("a")
         nodes = transport.nodes

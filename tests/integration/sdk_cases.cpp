@@ -35,6 +35,23 @@ TEST_CASE("failover reaches every node, round after round, past one that is excl
   CHECK(order == "bcbcbc");
 }
 
+TEST_CASE("a retry reaches each node of its region although other calls keep one in use") {
+  NodePool pool(*client::parse_endpoints("a,x,b,c"));
+  const auto retries = [&pool] {
+    std::multiset<std::string> failed_on;
+    std::string order;
+    for (int i = 0; i < 6; ++i) {
+      const client::Endpoint node = pool.pick({}, failed_on).value();
+      order += node.host;
+      failed_on.insert(node.url());
+    }
+    return order;
+  };
+  CHECK(retries() == "axbcax");
+  pool.prefer(*client::parse_endpoints("a,b,c"));
+  CHECK(retries() == "abcabc");
+}
+
 TEST_CASE("requests leave the preferred nodes only after all of them have failed in a row") {
   NodePool pool(*client::parse_endpoints("x,a,y,b"));
   const std::vector<client::Endpoint> near = *client::parse_endpoints("a,b");

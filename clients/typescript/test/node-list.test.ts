@@ -33,6 +33,17 @@ test.each([
   expect(list.all[0]).toContain('eu');
 });
 
+test.each([
+  [['a', 'b', 'c'], 'aabbcc'],
+  [[], 'aabbccxx'],
+])('with %j preferred, retries go to %s although other calls keep one node in use', (preferred, expected) => {
+  const list = new NodeList(['a', 'b', 'c', 'x']);
+  list.prefer(preferred);
+  const failedOn: string[] = [];
+  while (failedOn.length < expected.length) failedOn.push(list.pick(new Set(), failedOn)!);
+  expect(failedOn.sort().join('')).toBe(expected);
+});
+
 test("discovery neither downgrades TLS nor takes another machine's loopback, and forgets former members", () => {
   const list = new NodeList(['https://a']);
   list.setMembers('https://a', ['http://b', 'https://127.0.0.1', 'https://c']);

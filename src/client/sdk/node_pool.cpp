@@ -28,11 +28,18 @@ NodePool::NodePool(std::vector<client::Endpoint> seeds, std::size_t idle_per_nod
   for (const client::Endpoint& seed : nodes_) seed_urls_.insert(seed.url());
 }
 
-std::optional<client::Endpoint> NodePool::pick(const std::set<std::string>& excluded) const {
+std::optional<client::Endpoint> NodePool::pick(const std::set<std::string>& excluded,
+                                               const std::multiset<std::string>& failed_on) const {
   const std::lock_guard guard(mutex_);
-  for (const client::Endpoint& node : nodes_)
-    if (!excluded.contains(node.url())) return node;
-  return std::nullopt;
+  std::optional<client::Endpoint> best;
+  for (const client::Endpoint& node : nodes_) {
+    const std::string url = node.url();
+    if (excluded.contains(url)) continue;
+    if (best && preferred_.contains(best->url()) && !preferred_.contains(url)) continue;
+    if (!failed_on.contains(url)) return node;
+    if (!best || failed_on.count(url) < failed_on.count(best->url())) best = node;
+  }
+  return best;
 }
 
 void NodePool::report_failure(const client::Endpoint& node) {

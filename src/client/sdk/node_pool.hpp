@@ -41,8 +41,11 @@ class NodePool {
   /// `idle_per_node_max` idle connections, or one each if that is more.
   explicit NodePool(std::vector<client::Endpoint> seeds, std::size_t idle_per_node_max = 32);
 
-  /// The node in use, or the next one whose URL is not in `excluded`.
-  std::optional<client::Endpoint> pick(const std::set<std::string>& excluded) const;
+  /// Of the nodes whose URL is not in `excluded`, the first on which the call has failed least
+  /// often, and a preferred one while such a one is in use. The order alone is not enough: in a
+  /// partition, calls that need the other side keep changing it back.
+  std::optional<client::Endpoint> pick(const std::set<std::string>& excluded,
+                                       const std::multiset<std::string>& failed_on = {}) const;
   void report_failure(const client::Endpoint& node);
   void report_success();
   std::vector<client::Endpoint> nodes() const;

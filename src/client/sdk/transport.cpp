@@ -224,11 +224,12 @@ Outcome<Response> Transport::send(Request request) {
     if (last->code == "wrong_cluster") follow_seeds(node, call);
     if (indeterminate && request.at_most_once) break;
     permit.reset();
-    ++progress.failures;
+    progress.failed_on.insert(node.url());
     if (failed->retry == FailedAttempt::Retry::elsewhere) progress.excluded.insert(node.url());
     if (plan->rerouted && !response) continue;  // the node in use has not failed
     progress.reconnect = needs_reconnect(*last, request.long_poll);
-    if (!pause_for_retry(request, latest, progress.failures, deadline)) break;
+    const auto failures = static_cast<unsigned>(progress.failed_on.size());
+    if (!pause_for_retry(request, latest, failures, deadline)) break;
     if (shared_->identity.generation() != generation) shared_->discovery.bootstrap(call);
   }
   key.finish();
@@ -243,8 +244,9 @@ std::optional<Transport::Plan> Transport::plan_attempt(const Request& request,
                                                        const Progress& progress) {
   std::optional<client::Endpoint> routed;
   // A request that cannot be repeated could not recover from a member that hangs.
-  if (progress.failures == 0 && !request.at_most_once) routed = shared_->discovery.route(call);
-  std::optional<client::Endpoint> in_use = shared_->pool.pick(progress.excluded);
+  if (progress.failed_on.empty() && !request.at_most_once) routed = shared_->discovery.route(call);
+  std::optional<client::Endpoint> in_use =
+      shared_->pool.pick(progress.excluded, progress.failed_on);
   if (!in_use) return std::nullopt;
   const Milliseconds call_timeout = request.timeout.value_or(timeout_);
   // The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.

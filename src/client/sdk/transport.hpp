@@ -197,9 +197,9 @@ class Transport {
   struct Progress {
     bool indeterminate = false;
     bool reconnect = false;
-    std::uint64_t generation = 0;  ///< Of the latest attempt, or of the call's start.
-    unsigned failures = 0;
-    std::set<std::string> excluded{};  ///< URLs.
+    std::uint64_t generation = 0;            ///< Of the latest attempt, or of the call's start.
+    std::multiset<std::string> failed_on{};  ///< A URL for each failure.
+    std::set<std::string> excluded{};        ///< URLs.
   };
 
   /// Nothing if no node is left.

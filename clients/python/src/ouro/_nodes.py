@@ -2,7 +2,7 @@
 import ipaddress
 import random
 import time
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
@@ -85,11 +85,17 @@ class NodeList:
     def all(self) -> list[Node]:
         return list(self._nodes)
 
-    def pick(self, excluded: Collection[Node]) -> Node | None:
-        for node in self._nodes:
-            if node not in excluded:
-                return node
-        return None
+    def pick(self, excluded: Collection[Node], failed_on: Sequence[Node] = ()) -> Node | None:
+        """The first node on which the call has failed least often, and a preferred one while such a one is in use.
+
+        The order alone is not enough: in a partition, calls that need the other side keep changing it back.
+        """
+        if not excluded and not failed_on:
+            return self._nodes[0]
+        nodes, preferred = [node for node in self._nodes if node not in excluded], self._preferred
+        if nodes and nodes[0] in preferred:
+            nodes = [node for node in nodes if node in preferred]
+        return min(nodes, key=failed_on.count, default=None)
 
     def report_failure(self, node: Node) -> None:
         untried = self._untried = self._untried - {node}

@@ -28,7 +28,7 @@ class _Progress:
     indeterminate: bool
     reconnect: bool
     generation: int  # of the latest attempt, or of the call's start
-    failures: int = 0
+    failed_on: list[Node] = field(default_factory=list)  # a node for each failure
     excluded: set[Node] = field(default_factory=set)
 
 
@@ -99,13 +99,14 @@ class Transport:
             logger.warning("%s %s failed on %s: %s", request.method, request.path, attempt.node.url, last.code)
             if last.retry is Retry.ELSEWHERE:
                 progress.excluded.add(attempt.node)
-            progress.failures += 1
+            progress.failed_on.append(attempt.node)
             if attempt.rerouted and not last.status:  # the node in use has not failed
                 continue
             progress.reconnect = last.needs_reconnect(request.long_poll)
+            failures = len(progress.failed_on)
             # Retry-After speaks for one node, so the others get their turn first. A rate limit is not evaded that way.
-            waits = last.status == 429 or progress.failures >= len(self.nodes.all())
-            if not await self.back_off(progress.failures, deadline, last.retry_after if waits else 0, request.stop):
+            waits = last.status == 429 or failures >= len(self.nodes.all())
+            if not await self.back_off(failures, deadline, last.retry_after if waits else 0, request.stop):
                 break
             if self.discovery and progress.generation != self.identity.generation:
                 await self.discovery.bootstrap(call)
@@ -175,9 +176,9 @@ class Transport:
 
     async def _plan(self, call: Call, progress: _Progress) -> Attempt | None:
         # A request that cannot be repeated could not recover from a member that hangs.
-        discovery = None if progress.failures or call.request.at_most_once else self.discovery
+        discovery = None if progress.failed_on or call.request.at_most_once else self.discovery
         routed = await discovery.route(call) if discovery else None
-        if not (in_use := self.nodes.pick(progress.excluded)):
+        if not (in_use := self.nodes.pick(progress.excluded, progress.failed_on)):
             return None
         # The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
         attempt = self._attempt_on(routed or in_use, call.request)

@@ -33,8 +33,17 @@ export class NodeList {
     return this.#preferred.size > 0 && !this.#preferred.has(this.#nodes[0]!);
   }
 
-  pick(excluded: ReadonlySet<string>): string | undefined {
-    return this.#nodes.find((node) => !excluded.has(node));
+  /**
+   * The first node on which the call has failed least often, and a preferred one while such a one is in use. The order
+   * alone is not enough: in a partition, calls that need the other side keep changing it back.
+   */
+  pick(excluded: ReadonlySet<string>, failedOn: readonly string[] = []): string | undefined {
+    const inUse = this.#nodes.find((node) => !excluded.has(node));
+    if (inUse === undefined || !failedOn.includes(inUse)) return inUse;
+    const nodes = this.#nodes.filter(
+      (node) => !excluded.has(node) && (this.#preferred.has(node) || !this.#preferred.has(inUse)),
+    );
+    return sortedBy(nodes, (node) => failedOn.filter((each) => each === node).length)[0];
   }
 
   reportFailure(failed: string): void {

@@ -56,6 +56,8 @@ interface Call {
   readonly message: Message;
   readonly deadline: number;
   readonly excluded: Set<string>;
+  /** A node for each failure. */
+  readonly failedOn: string[];
   write?: WriteAttempts;
   isRetry: boolean;
   reconnect: boolean;
@@ -121,6 +123,7 @@ export class Transport {
       message: encodeRequest(request, this.attemptTimeoutMs(request.options)),
       deadline: this.deadline(request.options) + (request.holdMs ?? 0),
       excluded: new Set(),
+      failedOn: [],
       write: ownKey ? new WriteAttempts(ownKey) : undefined,
       isRetry: request.isRetry ?? false,
       reconnect: request.reconnect ?? false,
@@ -183,7 +186,7 @@ export class Transport {
     try {
       const routes = isFirst && this.#mayRoute(call.message);
       const routed = routes ? await this.#discovery?.route(call.message.request) : undefined;
-      const inUse = this.nodes.pick(call.excluded);
+      const inUse = this.nodes.pick(call.excluded, call.failedOn);
       if (!inUse || options.signal?.aborted) return undefined;
       if (call.cluster !== this.cluster && (call.indeterminate || cluster)) return CLUSTER_CHANGED;
       call.cluster = this.cluster;
@@ -220,6 +223,7 @@ export class Transport {
     if (isFailure(outcome) && outcome.retry !== 'never') {
       this.logger?.warn(`${request.method} ${request.path} failed on ${node}: ${outcome.code}`);
       this.reportFailure(node, suggestsCutOff(outcome), suspendsNode(outcome, request.longPoll));
+      call.failedOn.push(node);
       if (outcome.retry === 'elsewhere') call.excluded.add(node);
       if (outcome.code === 'wrong_cluster') await this.#followSeeds(node, request.options);
     } else if (outcome.status) {

@@ -197,6 +197,30 @@ TEST_CASE("the quorum probe fails only on a node that is cut off", "[links]") {
   CHECK(linked.get(n1, "/readyz?quorum").status == 200);
 }
 
+TEST_CASE("a node that is cut off rejects every kind of read without waiting for a connection",
+          "[links]") {
+  Linked linked(GENERATE(3U, 5U));
+  linked.must(n1, HttpMethod::put, "/v1/buckets/strict", {{"sloppy", false}});
+  linked.pass(3s);
+  linked.cluster.network().isolate(n1);
+  linked.pass(rerouting_time);
+  const Clock& clock = linked.cluster.machine(n1).world().loop(1).clock();
+  // Several attempts to connect begin and fail meanwhile.
+  for (int i = 0; i < 40; ++i) {
+    const std::string key = "/" + std::to_string(i);
+    for (const std::string& target : {"strict" + key, "plain" + key, std::string("strict")}) {
+      const Instant began = clock.now();
+      CAPTURE(target);
+      CHECK(linked.get(n1, "/v1/kv/" + target).status == 503);
+      CHECK(clock.now() - began < 150ms);
+    }
+    linked.pass(170ms);
+  }
+  linked.cluster.network().heal();
+  linked.pass(rerouting_time);
+  CHECK(linked.get(n1, "/v1/kv/strict/0?r=3").status == 404);
+}
+
 TEST_CASE("a node that can connect to nobody leaves writes to other coordinators", "[links]") {
   Linked linked;
   for (const NodeId other : {n2, n3}) linked.cluster.network().filter(n1, other, 1h);

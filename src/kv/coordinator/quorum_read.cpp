@@ -41,6 +41,10 @@ using namespace std::chrono_literals;
 constexpr Duration patience_with_slow = 200ms;
 // How long a read waits for further primaries because one that answered has not caught up yet.
 constexpr Duration witness_patience = 1s;
+// For an unreachable replica to complete a connection, besides the round trips of its handshake. In
+// a partition the attempt takes seconds to fail, and the client could have asked another node.
+constexpr Duration patience_with_unreachable = 100ms;
+constexpr int handshake_round_trips = 5;
 
 // This node's own copy from its disk, or its hints. Only a read of the copy measures the disk.
 Task<void> fetch_here(HintCollaborators with, ArcId arc, ReplicaFetcher::Fetch fetch,
@@ -119,7 +123,7 @@ std::vector<ReadReplica> whom_to_ask(const HintCollaborators& with, const ReadQu
 bool is_comparison(const ReadQuestion& question, const std::vector<ReadReplica>& order) {
   const auto& lists = question.quorums.lists;
   return question.at_hand && question.r == 2 && lists.size() == 1 && lists.front().primaries == 0 &&
-         order[0].local && order[0].primary && order[1].primary;
+         order[0].local && order[0].primary && order[1].primary && order[1].available;
 }
 
 /// One read under way.
@@ -268,6 +272,12 @@ class Reading {
     ++outstanding_;
     ReplicaFetcher::Fetch fetch{fetch_order(question_, digest_only, !replica.primary),
                                 question_.deadline, answers_, with_.loop.clock().now()};
+    if (!replica.available && !with_.loop.peers().reachable(replica.node)) {
+      const Duration handshake = handshake_round_trips * with_.watch.round_trip(replica.node);
+      if (!first_unreachable_) first_unreachable_ = fetch.began;
+      fetch.deadline =
+          std::min(fetch.deadline, *first_unreachable_ + patience_with_unreachable + handshake);
+    }
     const NodeId watched = replica.local ? PeerWatch::own_disk : replica.node;
     patience_ = std::max(patience_, with_.watch.patience(watched));
     if (!replica.local)
@@ -407,6 +417,7 @@ class Reading {
   std::size_t outstanding_ = 0;  // requests and repairs without an answer yet
   Duration patience_{};          // until the next is asked too
   Instant witnesses_until_{};
+  std::optional<Instant> first_unreachable_;  // when the first such replica was asked
   bool stale_ = false;
   std::string corruption_;  // as the last replica with a corrupt copy reported it
   bool mismatched_ = false;

@@ -26,6 +26,7 @@ struct ReadReplica {
   bool primary = true;    ///< Of the preference list. A fallback that knows no write is no vote.
   bool local = false;     ///< Its data costs no network: asked first.
   std::uint8_t list = 0;  ///< The index of the ReadNeed that it counts for.
+  bool available = true;  ///< See ReplicaSelector::is_available().
 };
 
 /// What a read needs of one list of replicas: `r` responses, `pr` of them from primaries, and then

@@ -106,7 +106,7 @@ std::vector<ReadReplica> ReplicaSelector::order_for_key(const Placed& placed,
     if (next != nodes.end())
       for (const NodeId node : fallbacks_for(placed, quorum.replicas))
         replicas.push_back({node, false, node == self_, list});
-    for (; next != nodes.end(); ++next) replicas.push_back({*next, true, false, list});
+    for (; next != nodes.end(); ++next) replicas.push_back({*next, true, false, list, false});
     if (!avoided.empty())
       std::ranges::stable_partition(std::span(replicas).subspan(first), [&](const auto& replica) {
         return !avoided.contains(replica.node);

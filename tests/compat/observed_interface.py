@@ -217,7 +217,10 @@ class Observer:
         for line in EXIT_CASES:
             self.command(line)
         self.json_command("export b")
-        self.json_command("bench --keys 20 --seconds 1 --connections 1 --rate 50 --json")
+        for _ in range(10):  # 5 % of the operations are updates, so a short run can have none
+            report = self.json_command("bench --keys 20 --seconds 1 --connections 1 --rate 50 --json")
+            if report and "update" in report["operations"]:
+                break
         self.administer()
 
         def commands():

@@ -71,7 +71,12 @@ class Trace(ClusterTest):
     def test_one_write_is_a_tree_from_the_request_to_three_disks(self):
         trace, parent = self.put("tree")
         cluster.wait_until(lambda: self.storages(trace) == {"n1", "n2", "n3"}, 20, "spans of all nodes")
-        spans = {span["spanId"]: span for span in self.collector.traces[trace]}
+        spans = {}
+
+        def has_all_parents():  # a parent ends later, and may be in its node's next export
+            spans.update({span["spanId"]: span for span in self.collector.traces[trace]})
+            return all(span["parentSpanId"] in {parent, *spans} for span in spans.values())
+        cluster.wait_until(has_all_parents, 20, "the parents of all spans")
 
         def way_up(span):
             up = span["parentSpanId"]

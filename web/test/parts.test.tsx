@@ -95,7 +95,7 @@ it('a list that too few nodes answer shows what there is to who asks for it', as
   show(<Data />);
   await vi.waitFor(() => expect(root.textContent).toContain('n2 did not answer'));
   await press('Show partial results');
-  expect(root.textContent).toContain('ann');
+  await vi.waitFor(() => expect(root.textContent).toContain('ann'));
   expect(root.textContent).toContain('keys may be missing');
 });
 

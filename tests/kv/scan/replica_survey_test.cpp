@@ -71,7 +71,8 @@ TEST_CASE("a hint for a former replica is found behind hints for a current one")
     hint.frame.names = {hint.dot};
     engine::Batch batch;
     batch.put(hints_table, hint_key(hint), joined(encode_hint(hint)).view());
-    REQUIRE(db.commit_sync(std::move(batch), engine::Durability::memory));
+    const bool committed = db.commit_sync(std::move(batch), engine::Durability::memory).has_value();
+    REQUIRE(committed);
   };
   const auto next_arc = [&](ring::Arc arc, bool replicated) {
     while (arc < 16 && view->replicas(arc, 3).contains(second) != replicated) ++arc;

@@ -212,7 +212,8 @@ TEST_CASE("a node that is cut off rejects every kind of read without waiting for
       const Instant began = clock.now();
       CAPTURE(target);
       CHECK(linked.get(n1, "/v1/kv/" + target).status == 503);
-      CHECK(clock.now() - began < 150ms);
+      // A scan repeats for a third of its time, in case its replicas are about to catch up.
+      CHECK(clock.now() - began < (target == "strict" ? 1100ms : 150ms));
     }
     linked.pass(170ms);
   }

@@ -228,8 +228,7 @@ Outcome<Response> Transport::send(Request request) {
     if (failed->retry == FailedAttempt::Retry::elsewhere) progress.excluded.insert(node.url());
     if (plan->rerouted && !response) continue;  // the node in use has not failed
     progress.reconnect = needs_reconnect(*last, request.long_poll);
-    const auto failures = static_cast<unsigned>(progress.failed_on.size());
-    if (!pause_for_retry(request, latest, failures, deadline)) break;
+    if (!pause_for_retry(request, latest, progress, deadline)) break;
     if (shared_->identity.generation() != generation) shared_->discovery.bootstrap(call);
   }
   key.finish();
@@ -260,8 +259,9 @@ std::optional<Transport::Plan> Transport::plan_attempt(const Request& request,
   return Plan{*std::move(routed), std::min(full, limit), progress.reconnect, true};
 }
 
-bool Transport::pause_for_retry(const Request& request, const Attempt& last, unsigned failures,
-                                TimePoint deadline) const {
+bool Transport::pause_for_retry(const Request& request, const Attempt& last,
+                                const Progress& progress, TimePoint deadline) const {
+  const auto failures = static_cast<unsigned>(progress.failed_on.size());
   // Retry-After speaks for one node, so the others get their turn first. A rate limit is not
   // evaded that way.
   const bool waits = last.response && (last.response->status == 429 || failures >= nodes().size());

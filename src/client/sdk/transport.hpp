@@ -206,7 +206,7 @@ class Transport {
   std::optional<Plan> plan_attempt(const Request& request, const Discovery::Call& call,
                                    const Progress& progress);
   /// Pauses after a failed attempt. False if the call must end instead.
-  bool pause_for_retry(const Request& request, const Attempt& last, unsigned failures,
+  bool pause_for_retry(const Request& request, const Attempt& last, const Progress& progress,
                        TimePoint deadline) const;
   Attempt attempt(const Plan& plan, const Request& request);
   /// One request on `connection`, and before it the verification of the cluster if that is needed.

@@ -17,6 +17,7 @@ namespace ouro::node::broken_link_test {
 namespace {
 
 using namespace std::chrono_literals;
+using namespace std::string_literals;
 using nlohmann::json;
 
 constexpr NodeId n1{1}, n2{2}, n3{3};
@@ -197,7 +198,7 @@ TEST_CASE("the quorum probe fails only on a node that is cut off", "[links]") {
   CHECK(linked.get(n1, "/readyz?quorum").status == 200);
 }
 
-TEST_CASE("a node that is cut off rejects every kind of read without waiting for a connection",
+TEST_CASE("a node that is cut off rejects reads and scans without waiting for a connection",
           "[links]") {
   Linked linked(GENERATE(3U, 5U));
   linked.must(n1, HttpMethod::put, "/v1/buckets/strict", {{"sloppy", false}});
@@ -208,12 +209,13 @@ TEST_CASE("a node that is cut off rejects every kind of read without waiting for
   // Several attempts to connect begin and fail meanwhile.
   for (int i = 0; i < 40; ++i) {
     const std::string key = "/" + std::to_string(i);
-    for (const std::string& target : {"strict" + key, "plain" + key, std::string("strict")}) {
+    for (const std::string& target : {"strict" + key, "plain" + key, "strict"s, "plain"s,
+                                      "strict?order=token"s, "plain?order=token"s}) {
       const Instant began = clock.now();
       CAPTURE(target);
       CHECK(linked.get(n1, "/v1/kv/" + target).status == 503);
-      // A scan repeats for a third of its time, in case its replicas are about to catch up.
-      CHECK(clock.now() - began < (target == "strict" ? 1100ms : 150ms));
+      // A scan asks one more replica after the first has failed.
+      CHECK(clock.now() - began < (target.ends_with(key) ? 150ms : 250ms));
     }
     linked.pass(170ms);
   }

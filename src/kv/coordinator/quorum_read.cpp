@@ -41,10 +41,6 @@ using namespace std::chrono_literals;
 constexpr Duration patience_with_slow = 200ms;
 // How long a read waits for further primaries because one that answered has not caught up yet.
 constexpr Duration witness_patience = 1s;
-// For an unreachable replica to complete a connection, besides the round trips of its handshake. In
-// a partition the attempt takes seconds to fail, and the client could have asked another node.
-constexpr Duration patience_with_unreachable = 100ms;
-constexpr int handshake_round_trips = 5;
 
 // This node's own copy from its disk, or its hints. Only a read of the copy measures the disk.
 Task<void> fetch_here(HintCollaborators with, ArcId arc, ReplicaFetcher::Fetch fetch,
@@ -273,10 +269,9 @@ class Reading {
     ReplicaFetcher::Fetch fetch{fetch_order(question_, digest_only, !replica.primary),
                                 question_.deadline, answers_, with_.loop.clock().now()};
     if (!replica.available && !with_.loop.peers().reachable(replica.node)) {
-      const Duration handshake = handshake_round_trips * with_.watch.round_trip(replica.node);
       if (!first_unreachable_) first_unreachable_ = fetch.began;
       fetch.deadline =
-          std::min(fetch.deadline, *first_unreachable_ + patience_with_unreachable + handshake);
+          std::min(fetch.deadline, *first_unreachable_ + unreachable_timeout(with_, replica.node));
     }
     const NodeId watched = replica.local ? PeerWatch::own_disk : replica.node;
     patience_ = std::max(patience_, with_.watch.patience(watched));

@@ -5,9 +5,13 @@
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
+#include <chrono>
 
 namespace ouro::kv {
 namespace {
+
+constexpr Duration unreachable_timeout_min = std::chrono::milliseconds(100);
+constexpr int handshake_round_trips = 5;
 
 bool never_expires(const Sibling& sibling) { return sibling.expires == 0; }
 
@@ -80,6 +84,10 @@ ReplicaSelector selector_for(const Collaborators& with, const cluster::View& vie
                              ReadDemand demand) {
   return {with.self, demand,
           [&with, &view, demand](NodeId node) { return peer_status(with, view, demand, node); }};
+}
+
+Duration unreachable_timeout(const Collaborators& with, NodeId node) {
+  return unreachable_timeout_min + handshake_round_trips * with.watch.round_trip(node);
 }
 
 }  // namespace ouro::kv

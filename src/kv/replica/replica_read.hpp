@@ -39,4 +39,9 @@ PeerStatus peer_status(const Collaborators& with, const cluster::View& view, Rea
 ReplicaSelector selector_for(const Collaborators& with, const cluster::View& view,
                              ReadDemand demand);
 
+/// How long a read waits for a replica that is unreachable when it is asked. That suffices for one
+/// that has just returned. In a partition an attempt to connect takes seconds to fail, and the
+/// client could have asked another node meanwhile.
+Duration unreachable_timeout(const Collaborators& with, NodeId node);
+
 }  // namespace ouro::kv

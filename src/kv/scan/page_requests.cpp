@@ -31,6 +31,8 @@ PeerLane lane_of(const NameOrder& order) {
 template <class Order>
 Task<ResponseTo<Order>> request_page(Collaborators with, PageSource& source, NodeId node,
                                      Order order, Instant deadline) {
+  if (node != with.self && !with.loop.peers().reachable(node))
+    deadline = std::min(deadline, with.loop.clock().now() + unreachable_timeout(with, node));
   PeerWatch::Call watched(with.watch, node, CallKind::page);
   auto request = node == with.self ? read_locally(source, std::move(order), deadline)
                                    : call(with.loop.peers(), node, lane_of(order), order, deadline);

@@ -36,7 +36,7 @@ def client_of(cluster: cassandra_cluster.Cluster) -> Any:
 
 
 class Cassandra:
-    warm_up_seconds = 180.0  # until then, the JIT compilers of five nodes can saturate two cores
+    warm_up_seconds = 40.0  # for the JIT compilers
 
     def __init__(self, cluster: cassandra_cluster.Cluster, client: Any) -> None:
         self.nodes = dict(enumerate(cluster.nodes, 1))

@@ -143,6 +143,18 @@ TEST_CASE("a client that has hung up is served unless a queue stands", "[overloa
   CHECK(node.coordinator.got.has_value() == !stands);
 }
 
+TEST_CASE("an abandoned request frees its connection without a pause", "[overload]") {
+  Guarded node(0);
+  const auto abandoned = node.begin("/v1/kv/b/k", true);
+  const auto expired = node.begin("/v1/kv/b/k?timeout=50");
+  node.scheduler.run_for(210ms);
+  REQUIRE(abandoned->has_value());
+  CHECK(abandoned->value().status == 503);
+  CHECK_FALSE(expired->has_value());
+  node.scheduler.run_for(Guard::outside);
+  CHECK(expired->value().status == 503);
+}
+
 TEST_CASE("the cost and the timeout of a batch are estimated from its text", "[overload]") {
   HttpRequest request;
   request.head.method = HttpMethod::post;

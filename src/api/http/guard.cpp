@@ -15,8 +15,9 @@
 namespace ouro::api {
 namespace {
 
-/// How often a waiting request checks whether its client has hung up.
-constexpr Duration hangup_check_interval = std::chrono::milliseconds(250);
+/// How often a waiting request checks whether its client has hung up. Until then, its connection
+/// counts toward the limit on connections.
+constexpr Duration hangup_check_interval = std::chrono::milliseconds(100);
 /// The client of a response that took less is assumed to be there.
 constexpr Duration patience_min = std::chrono::milliseconds(100);
 /// So much work is admitted from the queue between two polls of the loop's sockets.
@@ -134,7 +135,8 @@ Continuation Guard::wait_outside(HttpRequest& request, HttpResponse& response,
     exceeds_share = !abandoned && account && controller_.exceeds_share(account->tenant);
   }
   if (!permit) {
-    if (demand.cost.body == 0) co_await sleep_until(clock_, request.received + outside);
+    if (demand.cost.body == 0 && !abandoned)
+      co_await sleep_until(clock_, request.received + outside);
     response = turn_away(request.head, exceeds_share);
     response.close = false;  // a new connection would only cost more
     co_return;

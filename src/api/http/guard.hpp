@@ -24,8 +24,9 @@ class Unsent;
 /// A request that the AdmissionController does not admit waits, unparsed, for four fifths of its
 /// timeout. In a standing queue it is also rejected if its client has hung up. Many clients retry
 /// at once, and a few thousand of them would keep the loop from all other work, so no rejection
-/// comes sooner than `outside` after the request. Only a large body is spared that pause: those
-/// that wait would take the memory of those that work.
+/// comes sooner than `outside` after the request. A large body is spared that pause: those
+/// that wait would take the memory of those that work. So is a request whose client has hung up,
+/// because its connection would keep a live one out.
 ///
 /// With a meter, admitted requests wait for their tenant's turn in the LoopQueue. A tenant
 /// that is rejected while it has more than its share of the requests gets 429.

@@ -8,8 +8,8 @@ import pathlib
 import re
 
 import sandbox
-from machine import MachineTest, base_root
-from sandbox import DEBIAN_12, DEBIAN_13, Root, run
+from machine import MachineTest
+from sandbox import DEBIAN_12, DEBIAN_13, run
 
 HOME = "/home/admin"
 BUCKETS = ("log", "ledger")
@@ -35,14 +35,6 @@ def previous_package():
     output = sandbox.new_directory("previous")
     run(binary.parent / "source/scripts/package", "--binary", binary, "--output", output)
     return next(output.glob("*.deb"))
-
-
-def download_dependencies(package):
-    """The directory with the packages that a Debian 12 machine lacks for `package`. Machines reach no mirror."""
-    root = Root([base_root(DEBIAN_12)])
-    root.copy_in(package, "/tmp/ouro.deb")
-    root.install("--download-only", "/tmp/ouro.deb")
-    return root.file("/var/cache/apt/archives")
 
 
 class Guide(MachineTest):
@@ -140,11 +132,8 @@ class Guide(MachineTest):
 
     def test_the_previous_releases_package_is_upgraded_under_writes(self):
         previous, current = previous_package(), sandbox.deb()
-        dependencies = download_dependencies(previous)
         self.set_up_machines([DEBIAN_12] * 3)
         for machine in (self.workstation, *self.machines):
-            machine.copy_in(dependencies, "/root/dependencies")
-            machine.shell("dpkg --install dependencies/*.deb")
             machine.copy_in(current, f"/root/{current.name}")
         self.deploy(previous)
         self.start_writer()

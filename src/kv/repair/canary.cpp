@@ -87,8 +87,7 @@ Task<ArcScrub::Verdict> ArcScrub::prove_exchange(const Planted& planted) {
         co_return "a canary write on this node did not reach every owner of its arc: "
                   "anti-entropy is not working (see GET /v1/anti-entropy)";
       }
-      co_await sleep_until(parts_.loop.clock(),
-                           parts_.loop.clock().now() + parts_.schedule.interval);
+      co_await rest(parts_.schedule.interval);
     }
   }
   co_return std::string();

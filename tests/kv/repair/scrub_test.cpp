@@ -391,6 +391,19 @@ TEST_CASE("the canary says so when anti-entropy brings nothing", "[repair]") {
   CHECK(t.findings().front().find("anti-entropy is not working") != std::string::npos);
 }
 
+TEST_CASE("a canary that has not arrived does not delay a shutdown", "[repair]") {
+  Scrubbed t;
+  for (const NodeId id : Scrubbed::all) t.host(id).repair().pause(true);
+  t.scheduler.run_for(5min + 1s);
+  const auto has_planted = [&](NodeId id) {
+    return t.host(id).scrub().canary().planted.has_value();
+  };
+  REQUIRE(std::ranges::any_of(Scrubbed::all, has_planted));
+  for (const NodeId id : Scrubbed::all) t.host(id).scrub().stop();
+  t.scheduler.run_for(100ms);
+  for (const NodeId id : Scrubbed::all) CHECK_FALSE(t.host(id).scrub().running());
+}
+
 TEST_CASE("while an owner is away the canary proves it of those that are there", "[repair]") {
   Scrubbed t;
   t.j().kill();

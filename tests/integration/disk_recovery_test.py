@@ -95,6 +95,7 @@ class FailedDiskTest(ThreeNodes):
         wait_until(lambda: b"the disk hangs" in run_ouro("doctor", "--node", f"127.0.0.1:{second.node.port}").stdout,
                    60, "doctor reports the disk")
         self.check_failures_close_connections(first, second)
+        self.check_readers_leave_out(first, second)
         (self.root / "hanging").unlink()
         wait_until(first.is_ready, 60, "the node is ready again")
 
@@ -112,6 +113,25 @@ class FailedDiskTest(ThreeNodes):
             response = unready.node.ask("PUT", f"/v1/kv/test/{os.urandom(4).hex()}?timeout=3000", "v")
             return response if response.status == 409 else None
         self.assertEqual(wait_until(stale_response, 60, "a write meets the new epoch").headers["connection"], "close")
+
+    def check_readers_leave_out(self, stuck, ready):
+        """A node that cannot store the current epoch counts as absent."""
+        def configure(bucket, **properties):
+            return ready.node.ask("PUT", f"/v1/buckets/{bucket}", json.dumps(properties))
+
+        with self.subTest("a backup names it"):
+            backup = run_ouro("backup", "create", self.root / "backups", "--node", f"127.0.0.1:{ready.node.port}")
+            self.assertEqual(backup.returncode, 0, backup.stderr)
+            self.assertIn(stuck.name.encode(), backup.stderr)
+        with self.subTest("only an unused bucket changes its type"):
+            response = configure("unused", type="document")
+            self.assertLess(response.status, 300, response)
+            self.assertIn("has keys of type", configure(cluster.BUCKET, type="document").json()["detail"])
+        with self.subTest("with w=1, it may hold the only copy of a key"):
+            self.assertLess(configure("single", w=1).status, 300)
+            self.assertIn(f"({stuck.name}) may hold the only", configure("single", type="document").json()["detail"])
+        with self.subTest("a new strong bucket needs its confirmation"):
+            self.assertIn(f"{stuck.name} (node", configure("strong", conflict="strong").json()["detail"])
 
     def test_a_node_exits_once_and_then_stays_up_and_reports_the_error(self):
         first, second, _ = self.servers

@@ -82,7 +82,7 @@ TEST_CASE("a range read keeps its replicas until they are slow") {
                              {{n0, {.slow = true}}, {n1, {.remote = true}}})) == Nodes{n2, n1, n0});
 }
 
-TEST_CASE("only a lookup leaves out mute nodes, and only a range read stuck ones") {
+TEST_CASE("only a lookup leaves out mute nodes, and only reads of ranges or holders stuck ones") {
   const auto available = [](ReadDemand demand) {
     const Statuses statuses{
         {n0, {.mute = true}}, {n1, {.stuck = true}}, {n2, {.reachable = false}}};
@@ -90,7 +90,7 @@ TEST_CASE("only a lookup leaves out mute nodes, and only a range read stuck ones
     return Nodes(nodes.begin(), nodes.end());
   };
   CHECK(available(ReadDemand::key) == Nodes{n0, n1});
-  CHECK(available(ReadDemand::every_holder) == Nodes{n0, n1});
+  CHECK(available(ReadDemand::every_holder) == Nodes{n0});
   CHECK(available(ReadDemand::lookup) == Nodes{n1});
   CHECK(available(ReadDemand::range) == Nodes{n0});
 }

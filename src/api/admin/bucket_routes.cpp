@@ -76,9 +76,15 @@ Task<HttpResponse> truncate_bucket(Call call) {
   co_return with_warnings(new_response(204, call.asked), risks);
 }
 
-std::vector<std::string> silent_nodes(const Services& with, const std::string& bucket) {
-  return cluster::unreachable_holders(*with.administration.state(), bucket,
-                                      [&with](NodeId node) { return with.reachable(node); });
+/// The holders that a search leaves out: unreachable ones, and those that `liveness` shows to be
+/// stuck before the current epoch.
+std::vector<std::string> silent_nodes(const Services& with, const std::string& bucket,
+                                      const cluster::LivenessView& liveness) {
+  const auto state = with.administration.state();
+  return cluster::unreachable_holders(*state, bucket, [&](NodeId node) {
+    const cluster::MemberLiveness* const member = liveness.find(node);
+    return with.reachable(node) && (member == nullptr || !member->is_stuck_before(state->epoch));
+  });
 }
 
 Error cannot_look(const std::string& bucket, const kv::Failure& failure) {
@@ -99,7 +105,8 @@ Task<cluster::KeySearch> search_keys(const Services& with, std::string bucket,
   // All replicas that are there, and whoever may stand in for them: the only copy may be a hint.
   list.partial = list.kept = true;
   list.deadline = with.clock.now() + time;
-  cluster::KeySearch search{.silent = silent_nodes(with, bucket)};
+  const std::shared_ptr<const cluster::LivenessView> before = with.administration.liveness();
+  cluster::KeySearch search{.silent = silent_nodes(with, bucket, *before)};
   while (true) {
     const kv::Outcome<kv::Listing> page = co_await with.lister.list(list);
     if (!page) search.failure = cannot_look(bucket, page.error());
@@ -109,8 +116,10 @@ Task<cluster::KeySearch> search_keys(const Services& with, std::string bucket,
     list.cursor = page->cursor;
   }
   // Who came back meanwhile may have been asked for nothing, and who went for a part.
-  for (std::string& name : silent_nodes(with, bucket))
-    if (std::ranges::count(search.silent, name) == 0) search.silent.push_back(std::move(name));
+  // The earlier liveness shows who may have been stuck before an epoch that began meanwhile.
+  for (const auto& liveness : {before, with.administration.liveness()})
+    for (std::string& name : silent_nodes(with, bucket, *liveness))
+      if (std::ranges::count(search.silent, name) == 0) search.silent.push_back(std::move(name));
   co_return search;
 }
 
@@ -301,8 +310,8 @@ Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method
   if (!wanted) co_return wanted.error();
   edit.properties = std::move(wanted->properties);
   std::vector<std::string> risks = risks_of(with, edit);
-  const bool may_be_empty =
-      !risks.empty() && !is_strong_bucket(with, edit.name) && silent_nodes(with, edit.name).empty();
+  const bool may_be_empty = !risks.empty() && !is_strong_bucket(with, edit.name) &&
+                            silent_nodes(with, edit.name, *with.administration.liveness()).empty();
   risks.insert(risks.end(), wanted->warnings.begin(), wanted->warnings.end());
   if (wants_warnings(call)) {
     if (may_be_empty) co_await drop_risks_if_empty(call, risks, wanted->warnings);

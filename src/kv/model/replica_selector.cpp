@@ -29,8 +29,9 @@ PeerStatus ReplicaSelector::status(NodeId node) const {
 bool ReplicaSelector::is_available(NodeId node) const {
   if (node == self_) return true;
   const PeerStatus peer = status(node);
+  const bool needs_epoch = demand_ == ReadDemand::range || demand_ == ReadDemand::every_holder;
   return peer.reachable && !(demand_ == ReadDemand::lookup && peer.mute) &&
-         !(demand_ == ReadDemand::range && peer.stuck);
+         !(needs_epoch && peer.stuck);
 }
 
 bool ReplicaSelector::is_prompt(NodeId node) const {

@@ -29,7 +29,8 @@ enum class ReadDemand : std::uint8_t {
   /// A quorum for each arc of a range. It leaves out stuck nodes, because a page needs the reader's
   /// epoch, and keeps its replicas while they are not slow, because their caches are warm.
   range,
-  /// Every holder that is reachable, however late it may be.
+  /// Every holder that is reachable, however late it may be. It leaves out stuck nodes, which would
+  /// reject the reader's epoch.
   every_holder,
 };
 

@@ -71,12 +71,12 @@ PeerStatus peer_status(const Collaborators& with, const cluster::View& view, Rea
   status.reachable = with.loop.peers().reachable(node);
   status.remote = !view.same_region(node, with.self);
   if (demand == ReadDemand::lookup) status.mute = with.watch.mute(node);
-  if (demand == ReadDemand::range) {
+  if (demand == ReadDemand::range || demand == ReadDemand::every_holder)
     status.stuck = with.watch.is_stuck(node, with.metadata);
+  if (demand == ReadDemand::range)
     status.slow = with.watch.slow_for_pages(node);
-  } else {
+  else
     status.latency = with.watch.expected(node);
-  }
   return status;
 }
 

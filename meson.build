@@ -1,9 +1,9 @@
 project('ouro', 'cpp',
   version: '0.8.0',
   license: 'Apache-2.0',
-  meson_version: '>=1.0.1',
+  meson_version: '>=1.13',
   # Assertions of libraries are off; Ouro's own (base/check.hpp) are always on.
-  default_options: ['cpp_std=c++20', 'warning_level=3', 'optimization=2',
+  default_options: ['cpp_std=c++23', 'warning_level=3', 'optimization=2',
     'debug=false', 'b_ndebug=true', 'b_pie=true', 'unity=on', 'unity_size=40'])
 
 # Every translation unit must agree on these (one definition rule), so they are project-wide.
@@ -14,10 +14,14 @@ add_project_arguments(
   '-DBOOST_ASIO_DISABLE_AWAITABLE_FRAME_RECYCLING', language: 'cpp')
 
 compiler = meson.get_compiler('cpp')
+if not compiler.version().version_compare(compiler.get_id() == 'clang' ? '>=22' : '>=16')
+  error('Ouro needs GCC 16 or clang 22, and this build has', compiler.get_id(), compiler.version() + '.',
+    'Remove the build directory after you change the compiler.')
+endif
 add_project_arguments(compiler.get_supported_arguments(
   # -fno-semantic-interposition lets the libraries, which are position-independent, inline their own functions.
   '-fno-semantic-interposition', '-Wshadow=local', '-Wnon-virtual-dtor', '-Wold-style-cast',
-  # g++ 12 warns about Boost's and the library's own code under optimisation and sanitizers.
+  # g++ warns about Boost's and the library's own code under optimisation and sanitizers.
   '-Wno-maybe-uninitialized', '-Wno-restrict', '-Wno-interference-size', '-Wno-mismatched-new-delete'), language: 'cpp')
 
 # Stack traces have function names. Line tables take time to compile, so only the sanitizers get them.
@@ -106,6 +110,7 @@ if meson.is_subproject() or not get_option('server')
 endif
 
 # Only the server and the tests need these.
+python = find_program('python3', version: '>=3.15')
 protobuf = dependency('protobuf-lite', version: '>=3.21', default_options: wrapped)
 cli11 = dependency('CLI11', default_options: wrapped)
 toml = dependency('tomlplusplus', default_options: wrapped)

@@ -73,8 +73,7 @@ inline std::string shell_command(const std::vector<std::string>& words) {
   std::string line;
   for (const std::string_view word : words) {
     // A first word with '=' is an assignment, and zsh expands any word that starts with '='.
-    const bool has_active_equals =
-        line.empty() ? word.find('=') != std::string_view::npos : word.starts_with('=');
+    const bool has_active_equals = line.empty() ? word.contains('=') : word.starts_with('=');
     if (!line.empty()) line += ' ';
     if (!word.empty() && !has_active_equals &&
         word.find_first_not_of(plain) == std::string_view::npos) {

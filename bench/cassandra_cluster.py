@@ -1,4 +1,4 @@
-"""A cluster of Apache Cassandra for benchmarks, installed from Maven and run on the machine's JDK 17.
+"""A cluster of Apache Cassandra for benchmarks, installed from Maven and run on Debian's JDK 17.
 
     with Cluster(folder, Options(nodes=3, synced=True)) as cluster:
         cluster.create_table("bench", "kv", "key text PRIMARY KEY, value blob")
@@ -85,7 +85,7 @@ def maven_jars(project: str) -> pathlib.Path:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (folder / "pom.xml").exists() or (folder / "pom.xml").read_text() != pom.read_text():
             if not shutil.which("mvn"):
-                sys.exit(f"{project} is missing, and installing it needs Maven and JDK 17")
+                sys.exit(f"{project} is missing, and installing it needs Maven")
             shutil.rmtree(folder, ignore_errors=True)
             subprocess.run(["mvn", "--batch-mode", "--quiet", "--file", str(pom), f"-DoutputDirectory={folder}",
                             "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies",
@@ -107,7 +107,10 @@ def java(*arguments: object) -> list[str]:
     """The command that runs a class of Cassandra."""
     opens = [f"--add-opens={module}/{package}=ALL-UNNAMED"
              for module, packages in OPENED_PACKAGES.items() for package in packages.split()]
-    return ["java", *opens, "-cp", f"{install()}/*", *map(str, arguments)]
+    program = next(pathlib.Path("/usr/lib/jvm").glob("java-17-openjdk-*/bin/java"), None)
+    if not program:
+        sys.exit("Cassandra runs on no JDK later than 17: install openjdk-17-jre-headless")
+    return [str(program), *opens, "-cp", f"{install()}/*", *map(str, arguments)]
 
 
 class QueryError(Exception):

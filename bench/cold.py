@@ -1,4 +1,4 @@
-#!/usr/bin/python3 -B
+#!/usr/bin/env -S python3 -B
 """Measures GETs, pages and queries on one node whose data is ten times its memory, page cache included.
 
     bench/cold.py OLD/ouro build/ouro    on a model of a cloud disk; exit code 1 if the last misses a target

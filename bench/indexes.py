@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures indexes against their targets, beside MongoDB and CouchDB. Exit code 1 if a target is missed.
 
     OURO_BINARY=build/ouro bench/indexes.py --baseline OLD/ouro

@@ -155,8 +155,8 @@ class MongoDB(Server):
     def __init__(self, directory: pathlib.Path, peers: pathlib.Path, *flags: str) -> None:
         super().__init__(directory)
         self.program, self.flags = installed(peers, "mongodb", "mongod"), flags
-        self.client = pymongo.MongoClient("127.0.0.1", self.port, connect=False, directConnection=True,
-                                          serverSelectionTimeoutMS=1000)
+        self.client: pymongo.MongoClient[Any] = pymongo.MongoClient(
+            "127.0.0.1", self.port, connect=False, directConnection=True, serverSelectionTimeoutMS=1000)
         self.orders = self.client.shop.orders
 
     def start(self) -> None:

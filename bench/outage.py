@@ -1,4 +1,4 @@
-#!/usr/bin/python3 -B
+#!/usr/bin/env -S python3 -B
 """Takes Ouro and Cassandra through the same faults under the same load, and prints one table.
 
     OURO_BINARY=build/ouro bench/outage.py                 all three columns

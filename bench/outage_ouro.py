@@ -9,7 +9,6 @@ import re
 import signal
 import sys
 from collections.abc import AsyncIterator, Awaitable, Sequence
-from typing import TypeVar
 
 import outage_network as network
 from outage_store import CALL_SECONDS, REPLICAS, Failed, Store
@@ -18,13 +17,12 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/inte
 import cluster as harness  # noqa: E402
 from python_client import ouro  # noqa: E402
 
-T = TypeVar("T")
 BUCKET = "outage"
 ATTEMPT_SECONDS = 2  # as Cassandra's write_request_timeout
 CONNECTIONS = 1000  # so many that no request waits for one, as none does in Cassandra's multiplexed protocol
 
 
-async def call(request: Awaitable[T]) -> T:
+async def call[T](request: Awaitable[T]) -> T:
     try:
         return await request
     except ouro.Error as error:

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures whether queries and indexes cost in proportion. Exit code 1 if a target is missed.
 
     OURO_BINARY=build/ouro bench/queries.py

@@ -236,6 +236,6 @@ def details(result: Result) -> str:
                                  for each in SERVE_WORKLOADS)] for store in SERVE_NAMES))])
 
 
-YCSB = Peer("YCSB", "ycsb", "pom.xml", "java_packages | ensure_packages; /usr/bin/python3 -B bench/ycsb_driver.py")
+YCSB = Peer("YCSB", "ycsb", "pom.xml", "java_packages | ensure_packages; python3 -B bench/ycsb_driver.py")
 SECTION = Section(measure, tables, (CASSANDRA, YCSB), add_options=add_options, parts=parts,
                   seconds_max=lambda result: (1500 + 500 * result.rounds) * max(result.scale, 1))

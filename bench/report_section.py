@@ -49,4 +49,4 @@ MONGODB = Peer("MongoDB", "mongodb", "bin/mongod", 'conda_packages "$1" mongodb'
 ENGINES = Peer("RocksDB with LevelDB", "engines", "complete", 'conda_packages "$1" rocksdb leveldb')
 DYNALITE = Peer("dynalite", "dynalite", "node_modules/.bin/dynalite", 'npm install --prefix "$1" dynalite')
 CASSANDRA = Peer("Cassandra", "cassandra", "pom.xml",
-                 "java_packages | ensure_packages; /usr/bin/python3 -B bench/cassandra_cluster.py")
+                 "java_packages | ensure_packages; python3 -B bench/cassandra_cluster.py")

@@ -1,4 +1,4 @@
-#!/usr/bin/python3 -B
+#!/usr/bin/env -S python3 -B
 """Derives the README's figures from the tables in the pages, so each depends only on the last run of its own section.
 
 bench/report --write does that too. Run this program after editing a table that is measured by hand."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures what indexes cost in strong buckets. Exit code 1 if a target is missed.
 
     OURO_BINARY=build/ouro bench/strong_indexes.py

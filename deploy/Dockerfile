@@ -4,6 +4,8 @@
 #   docker build -f deploy/Dockerfile -t ouro:0.8.0 --build-arg PACKAGE=ouro_0.8.0_amd64.deb build/packages
 FROM debian:12-slim AS build
 ARG PACKAGE=""
+# The scripts get GCC and Python from conda-forge, because Debian's are too old.
+COPY --from=docker.io/mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
 WORKDIR /src
 COPY . .
 RUN if [ -n "$PACKAGE" ]; then install -D -m 644 "$PACKAGE" /packages/ouro_finished.deb; \

@@ -20,14 +20,14 @@ void run(const std::string& nodes, const std::string& name, int rounds) {
 
   // Others read or watch this key to find the leader. It disappears with the lease.
   lock.fenced().put("leader", name, {.lease = lock.lease()}).value();
-  std::cout << name << " leads with token " << lock.token() << std::endl;
+  std::cout << name << " leads with token " << lock.token() << '\n' << std::flush;
 
   for (int round = 0; round < rounds; ++round) {
     // A leader that was paused and replaced does not know it yet, but this write then fails.
     lock.fenced().add("work", 1).value();
     if (lock.wait_until_lost(200ms)) throw std::runtime_error(name + " lost the lock");
   }
-  std::cout << name << " resigns" << std::endl;
+  std::cout << name << " resigns\n" << std::flush;
 }
 
 }  // namespace leader

@@ -1,5 +1,5 @@
 # A project of its own, to copy. It finds Ouro with pkg-config, or else in subprojects/ouro.
-project('ouro-examples', 'cpp', default_options: ['cpp_std=c++20', 'warning_level=3'])
+project('ouro-examples', 'cpp', default_options: ['cpp_std=c++23', 'warning_level=3'])
 
 ouro_client = dependency('ouro-client', fallback: 'ouro')
 foreach name : ['cart', 'leader', 'transfer']

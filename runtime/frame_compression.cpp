@@ -40,7 +40,7 @@ std::optional<std::string> compress_attachment(const Message& message) {
 }
 
 Result<std::string> decompress_part(std::string_view part, std::size_t size_max) {
-  const Error malformed{ErrorCode::corruption, "received a frame with corrupt compressed data"};
+  Error malformed{ErrorCode::corruption, "received a frame with corrupt compressed data"};
   if (part.size() <= size_prefix_bytes) return malformed;
   const std::size_t size = load_fixed<std::uint32_t>(part.data());
   part.remove_prefix(size_prefix_bytes);

@@ -20,7 +20,7 @@ foreach tier, options : tier_options
     name = 'precompiled_' + tier
     compiled = static_library(name, precompiled_source, cpp_args: '-xc++-header', pic: true, include_directories: here,
       dependencies: [boost, threads], override_options: options + ['unity=off'], build_by_default: false)
-    # With it, the optimizer of g++ 12 reports false overflows in std::string. The stage `plain` keeps these warnings.
+    # With it, the optimizer of g++ reports false overflows in std::string. The stage `plain` keeps these warnings.
     quiet = tier == 'hot' ? ['-Wno-array-bounds', '-Wno-stringop-overflow', '-Wno-stringop-overread'] : []
     header = declare_dependency(
       sources: [import('fs').copyfile(precompiled_source, name + '.hpp'),

@@ -60,9 +60,9 @@ class Reply {
 /// the event loop. T must be movable.
 ///
 ///   Task<Status> flushed = await_reply<Status>([&db](Reply<Status> reply) {
-///   db.flush(std::move(reply)); }); const Status status = co_await std::move(flushed);
-///
-/// (Name the task first: g++ 12 miscompiles a lambda inside a co_await statement.)
+///     db.flush(std::move(reply));
+///   });
+///   const Status status = co_await std::move(flushed);
 template <class T, class Start>
 Task<T> await_reply(Start start) {
   std::optional<T> result;

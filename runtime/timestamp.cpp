@@ -21,7 +21,7 @@ int take_digits(std::string_view& text, std::size_t count) {
 }
 
 bool take_one_of(std::string_view& text, std::string_view characters) {
-  if (text.empty() || characters.find(text.front()) == characters.npos) return false;
+  if (text.empty() || !characters.contains(text.front())) return false;
   text.remove_prefix(1);
   return true;
 }

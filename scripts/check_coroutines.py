@@ -1,23 +1,10 @@
 #!/usr/bin/env python3
-"""Finds co_await statements that g++ 12 miscompiles, and coroutines that outlive what they use.
-
-g++ 12 destroys some temporaries of a statement twice if it awaits and also has a braced
-initializer, a lambda or a conditional expression. The cure is to name the value first:
-
-    Options options{.limit = 3};
-    co_await run(std::move(options));
-"""
+"""Finds coroutines that outlive what they use, and assertions that await."""
 import pathlib
 import sys
 
 import cpp_source
 
-TRAPS = {
-    "?": "a ?: in a statement that awaits: name its value first",
-    "<braces>": "braces in a statement that awaits: name the value first",
-    "<lambda>": "a lambda in a statement that awaits: name it first",
-    "<capturing lambda>": "a lambda in a statement that awaits: name it first",
-}
 ASSERTIONS = {"CHECK", "CHECK_FALSE", "REQUIRE", "REQUIRE_FALSE"}
 
 
@@ -33,12 +20,7 @@ def problems_of(text: str, is_test: bool):
     for block in cpp_source.parse(text).walk():
         for statement in block.statements:
             words = statement.words()
-            if "co_await" not in words:
-                continue
-            for trap, sentence in TRAPS.items():
-                if trap in words:
-                    yield statement.line, sentence
-            if words[0] in ASSERTIONS:
+            if "co_await" in words and words[0] in ASSERTIONS:
                 yield statement.line, f"co_await inside {words[0]}: name the result first"
         # A test may keep such a lambda alive itself; elsewhere nobody sees that it does.
         captures = block.kind == "lambda" and block.head.words() == ["<capturing lambda>"]

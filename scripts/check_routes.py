@@ -4,8 +4,9 @@ import pathlib
 import sys
 from typing import Any
 
+import yaml
+
 import cpp_source
-from embed_openapi import yaml  # type: ignore[attr-defined]
 
 CONTRACT = "api/openapi.yaml"
 PAGE = "docs/reference/routes.md"

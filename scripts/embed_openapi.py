@@ -1,17 +1,10 @@
 #!/usr/bin/env python3
 """Writes a C++ file that has api/openapi.yaml as it is and as JSON: embed_openapi.py YAML OUTPUT."""
 import json
-import os
 import pathlib
 import sys
 
-SYSTEM_PYTHON = "/usr/bin/python3"
-try:
-    import yaml
-except ImportError:
-    if sys.executable == SYSTEM_PYTHON or not os.path.exists(SYSTEM_PYTHON):
-        raise
-    os.execv(SYSTEM_PYTHON, [SYSTEM_PYTHON, *sys.argv])  # a virtual environment does not see python3-yaml
+import yaml
 
 # Compilers need not take longer literals in one piece (C++ [implimits] names 65536 characters).
 PIECE = 15000

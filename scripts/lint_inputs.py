@@ -1,4 +1,5 @@
 """What the checks of C++ files need to know: each file's flags, and which files have passed before."""
+import functools
 import hashlib
 import json
 import pathlib
@@ -15,6 +16,12 @@ def git_names(root: pathlib.Path, *arguments: str) -> set[str]:
     done = subprocess.run(["git", arguments[0], "-z", *arguments[1:]], cwd=root, check=True, capture_output=True,
                           text=True)
     return set(done.stdout.split("\0")) - {""}
+
+
+@functools.cache
+def gcc_directory() -> pathlib.Path:
+    """Where clang finds the build's C++ library. By itself, it would use that of the system's older GCC."""
+    return pathlib.Path(subprocess.check_output(["c++", "-print-libgcc-file-name"], text=True).strip()).parent.resolve()
 
 
 def unchanged_since_baseline(root: pathlib.Path) -> set[str]:
@@ -77,5 +84,6 @@ class CompileFlags:
 
     def arguments(self, names: list[str]) -> list[str]:
         """Compiler arguments that suit all these files."""
-        return ["-std=c++20", "-w", f"-I{self.root}", f"-I{self.root}/src", f"-I{self.root}/include",
+        return ["-std=c++23", "-w", f"--gcc-install-dir={gcc_directory()}",
+                f"-I{self.root}", f"-I{self.root}/src", f"-I{self.root}/include",
                 *dict.fromkeys(flag for name in names for flag in self.flags_of(name))]

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs each language's linter on the files that release 0.1.0 did not have.
 
-C++: clang-tidy 16. Python: flake8, and mypy outside tests/. Shell: ShellCheck. TypeScript and
+C++: clang-tidy 22. Python: flake8, and mypy outside tests/. Shell: ShellCheck. TypeScript and
 JavaScript: ESLint. Every C++ file, of any release, must also compile by itself.
 
 Without --all, a C++ file is skipped if its content has passed here before, or if it is unchanged
@@ -13,7 +13,6 @@ import functools
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -52,7 +51,7 @@ class ClangTidy:
 
     def __init__(self, flags: CompileFlags, cache: pathlib.Path) -> None:
         self.root, self.flags = flags.root, flags
-        self.program = shutil.which("clang-tidy-16") or "clang-tidy"
+        self.program = "clang-tidy-22"
         version = subprocess.run([self.program, "--version"], check=True, capture_output=True).stdout
         self.passed = PassCache(self.root, cache, version.split(b"\n")[0] + (self.root / ".clang-tidy").read_bytes())
 

@@ -4,7 +4,6 @@ import concurrent.futures
 import functools
 import pathlib
 import re
-import shutil
 import subprocess
 import tempfile
 
@@ -16,7 +15,7 @@ DIRECTIVE = re.compile(r"^#(?:if|define)", re.M)
 # The estimated costs of compiling a header, and of one more precompiled header.
 PROJECT_COST, STANDARD_COST, LIBRARY_COST, PRECOMPILE_COST = 1, 2, 12, 10
 FILES_PER_JOB = 400
-# clang 16 loses this macro of libstdc++ in a chain of precompiled headers, because some use the name for a variable.
+# clang loses this macro of libstdc++ in a chain of precompiled headers, because some use the name for a variable.
 LOST_MACRO = "#define __N(text) (text)\n"
 
 
@@ -32,7 +31,7 @@ class StandaloneCheck:
 
     def __init__(self, flags: CompileFlags, cache: pathlib.Path) -> None:
         self.root, self.flags = flags.root, flags
-        self.program = shutil.which("clang++-16") or "clang++"
+        self.program = "clang++-22"
         self.passed = PassCache(self.root, cache, self.program.encode())
 
     @functools.cache

@@ -13,12 +13,11 @@ system_name() (
 # Prints "package reason" lines: what a build needs.
 build_packages() {
   cat <<'LIST'
-g++ compiles C++20
-meson describes the build
+libc6-dev the C library's headers
+binutils assembles and archives
 ninja-build runs the build
 pkg-config finds the libraries
-python3 runs Meson and the checks
-python3-yaml reads the description of the REST interface
+ca-certificates verifies the package indexes
 ccache makes rebuilding fast
 lld links several times as fast as the default linker
 protobuf-compiler generates the reference codec for the tests of the peer protocol
@@ -48,21 +47,14 @@ LIST
 # Prints "package reason" lines: what the default run of scripts/test needs beyond that.
 core_packages() {
   echo "curl talks to the servers under test"
-  echo "python3-requests is an ordinary HTTP client in tests"
-  echo "python3-boto3 is the DynamoDB client in tests"
   echo "jq reads JSON in the manual's examples"
   echo "openssl makes and checks certificates in tests"
 }
 
 # Prints "package reason" lines: what the other stages need beyond those.
 test_packages() {
-  case "$1" in
-    debian-12)
-      echo "clang-16 the second compiler"
-      echo "libclang-rt-16-dev fuzzing, see scripts/torture"
-      ;;
-    *) echo "clang the second compiler" ;;
-  esac
+  echo "clang-22 the second compiler"
+  echo "libclang-rt-22-dev its sanitizers, and fuzzing"
   echo "git lists the files to lint, and holds the previous release"
   command -v node >/dev/null ||
     printf '%s\n' "nodejs checks the contract and builds the dashboard" "npm fetches what these need"
@@ -71,11 +63,9 @@ test_packages() {
 # Prints "package reason" lines: what the stage lint needs beyond the tests.
 lint_packages() {
   case "$1" in
-    debian-12 | ubuntu-24.04) printf '%s\n' "clang-format-14 decides the formatting" "clang-tidy-16 lints C++" ;;
-    *) echo "clang-tidy lints C++" ;;
+    debian-12 | ubuntu-24.04) echo "clang-format-14 decides the formatting" ;;
   esac
-  echo "flake8 lints Python"
-  echo "mypy checks Python's types"
+  echo "clang-tidy-22 lints C++"
   echo "shellcheck lints shell scripts"
   echo "mkdocs builds the manual as a site"
 }
@@ -94,11 +84,6 @@ deploy_packages() {
   echo "procps finds process 1 of a booted root"
 }
 
-# Prints "package reason" lines: what building and installing the Python client's wheel needs.
-wheel_packages() {
-  printf '%s\n' "python3-pip installs it" "python3-setuptools builds it" "python3-wheel packs it" "mypy checks its types"
-}
-
 # Prints "package reason" lines: what bench/report needs beyond a build.
 report_packages() {
   echo "curl configures the servers"
@@ -106,15 +91,14 @@ report_packages() {
   echo "git names the measured commit"
   echo "iproute2 counts the traffic between nodes"
   echo "nftables splits a cluster"
-  echo "python3-pip fetches the driver of Cassandra"
-  echo "python3-pymongo is the client of MongoDB"
   command -v npm >/dev/null || printf '%s\n' "nodejs runs dynalite" "npm fetches it"
 }
 
-# The same for its sections with Cassandra, which needs JDK 17.
+# The same for its sections with Cassandra, which runs on no JDK later than 17.
 java_packages() {
   echo "libjemalloc2 is the allocator that Cassandra recommends"
-  command -v javac >/dev/null || echo "openjdk-17-jdk-headless runs Cassandra and YCSB"
+  echo "openjdk-17-jre-headless runs Cassandra"
+  command -v javac >/dev/null || echo "default-jdk-headless runs YCSB"
   command -v mvn >/dev/null || echo "maven fetches them"
 }
 
@@ -153,15 +137,6 @@ unpack_from_debian_13() (
   apt-get "${own[@]}" update && apt-get "${own[@]}" download "$2/trixie" && dpkg -x "$2"_*.deb "$1" && rm -r "$1/apt"
 )
 
-# Puts a Node.js that is new enough first in PATH. Debian 12's is not: then one comes from npm, into the folder $1.
-ensure_node() {
-  local good='const [a, b] = process.versions.node.split("."); process.exit(a > 20 || (a == 20 && b >= 19) ? 0 : 1)'
-  node -e "$good" && return
-  npm install --silent --prefix "$1" node@20 || return 1
-  PATH=$PWD/$1/node_modules/node/bin:$PATH
-  node -e "$good"
-}
-
 # conda_packages FOLDER PACKAGE...: installs packages from conda-forge into FOLDER, unless they are there.
 conda_packages() {
   local folder=$1
@@ -193,7 +168,7 @@ ensure_packages() {
     debian-12 | debian-13 | ubuntu-24.04) ;;
     *)
       echo "$system is not known here; Debian 12, Debian 13 and Ubuntu 24.04 are." >&2
-      echo "Install the equivalents of these, then use Meson (see CONTRIBUTING.md):" >&2
+      echo "Install the equivalents of these, GCC $gcc_version and Python $python_version, then use Meson (see CONTRIBUTING.md):" >&2
       printf '%s\n' "$wanted" | sed 's/^/  /' >&2
       return 1
       ;;
@@ -225,7 +200,7 @@ ensure_packages() {
 }
 
 # The options with which every script configures a build, so that each reuses the others' objects.
-# Warnings are errors only on Debian 12 with its own compiler, which CI checks.
+# Warnings are errors only with Debian 12's libraries and the default compiler, which CI checks.
 # shellcheck disable=SC2034
 from_nothing=(-Dunity=on -Dunity_size=40)
 if [ "$(system_name)" = debian-12 ] && [ -z "${CXX:-}${CXXFLAGS:-}" ]; then
@@ -239,6 +214,9 @@ export CCACHE_BASEDIR CCACHE_NOHASHDIR=1
 if [[ $CCACHE_BASEDIR != *[[:space:]$]* && -z $(ccache --get-config prefix_command 2>/dev/null) ]]; then
   export CCACHE_PREFIX=$CCACHE_BASEDIR/scripts/with_tcmalloc
 fi
+
+# shellcheck source=scripts/toolchain.sh
+. "$(dirname "${BASH_SOURCE[0]}")/toolchain.sh"
 
 # Compilers that may run at once: one per core, and for each 2 GB of memory, at least one.
 default_jobs() {

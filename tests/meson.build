@@ -5,7 +5,6 @@ catch2 = declare_dependency(dependencies: dependency('catch2-with-main', 'catch2
 catch_main = static_library('catch_main', 'support/catch_main.cpp', dependencies: catch2,
   override_options: tier_options['cold'])
 
-python = find_program('python3')
 
 # Each folder adds its suites: name: [sources, what it may link]. A unit test links its own layer and
 # none above it.

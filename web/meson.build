@@ -14,5 +14,5 @@ elif webui == 'build'
 endif
 
 webui_source = custom_target('webui_source', input: webui_page, output: 'dashboard_page.cpp',
-  command: [find_program('python3'), files('embed.py'), '@OUTPUT@', '@INPUT@'],
+  command: [python, files('embed.py'), '@OUTPUT@', '@INPUT@'],
   depend_files: files('embed.py'))

@@ -83,8 +83,7 @@ Figures CoreWaits::shares(std::span<const Interval> intervals) const {
 double longest_loop_wait(const Figures& shares) {
   double longest = 0;
   for (const auto& [name, share] : shares)
-    if (name.find("/loop-") != name.npos && name.ends_with("/waiting"))
-      longest = std::max(longest, share);
+    if (name.contains("/loop-") && name.ends_with("/waiting")) longest = std::max(longest, share);
   return longest;
 }
 

@@ -39,7 +39,7 @@ bool await_closed_boots(const std::string& log, std::uintmax_t offset) {
     std::ifstream file(log);
     file.seekg(static_cast<std::streamoff>(offset));
     for (std::string line; std::getline(file, line);)
-      if (line.find("after node restarts finished") != std::string::npos) return true;
+      if (line.contains("after node restarts finished")) return true;
     std::this_thread::sleep_for(std::chrono::seconds(1));
   }
   std::fprintf(stderr, "the node did not close its boots within %d seconds\n", seconds_max);

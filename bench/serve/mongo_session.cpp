@@ -73,8 +73,7 @@ client::Session::Taken MongoSession::take(std::string_view in, std::string& /*ou
   if (response.empty()) return {};
   std::string value_head{'\5', 'v', '\0'};
   put_mongo_int32(value_head, form_.size);
-  const bool ok = reads_ ? response.find(value_head) != response.npos
-                         : response.find("errmsg") == response.npos;
+  const bool ok = reads_ ? response.contains(value_head) : !response.contains("errmsg");
   return {.bytes = response.size(), .answered = true, .ok = ok};
 }
 

@@ -13,7 +13,7 @@ namespace ouro::net {
 namespace {
 
 bool lists_controller(const std::string& list, const std::string& controller) {
-  return ("," + list + ",").find("," + controller + ",") != std::string::npos;
+  return ("," + list + ",").contains("," + controller + ",");
 }
 
 /// The process's group in the hierarchy of a v1 `controller`, or in the v2 hierarchy if that is

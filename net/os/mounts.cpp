@@ -30,7 +30,7 @@ bool is_in_private_tmp(const std::string& path) {
   for (const Mount& mount : read_mounts())
     if (real.starts_with(mount.point + "/") && mount.point.size() >= innermost.point.size())
       innermost = mount;
-  return innermost.subtree.find("/systemd-private-") != std::string::npos;
+  return innermost.subtree.contains("/systemd-private-");
 }
 
 }  // namespace ouro::net

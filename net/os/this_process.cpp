@@ -15,6 +15,8 @@
 #include <filesystem>
 #include <vector>
 
+#include "base/text.hpp"
+
 namespace ouro::net {
 namespace {
 
@@ -84,8 +86,9 @@ Error restart_process() {
   std::error_code error;
   for (std::filesystem::directory_iterator at("/proc/self/fd", error), end; !error && at != end;
        at.increment(error))
-    if (const int descriptor = std::atoi(at->path().filename().c_str()); descriptor > STDERR_FILENO)
-      fcntl(descriptor, F_SETFD, FD_CLOEXEC);
+    if (const auto descriptor = parse_integer<int>(at->path().filename().native());
+        descriptor > STDERR_FILENO)
+      fcntl(*descriptor, F_SETFD, FD_CLOEXEC);
   sigset_t none;
   sigemptyset(&none);
   pthread_sigmask(SIG_SETMASK, &none, nullptr);

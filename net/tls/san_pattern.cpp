@@ -38,7 +38,7 @@ bool san_part_matches(std::string_view pattern, std::string_view text, SanType t
 }
 
 bool san_pattern_matches(std::string_view pattern, SanType type, std::string_view name) {
-  const bool for_uri = pattern.find("://") != std::string_view::npos;
+  const bool for_uri = pattern.contains("://");
   const char separator = for_uri ? '/' : '.';
   if (for_uri != (type == SanType::uri) ||
       std::ranges::count(pattern, separator) != std::ranges::count(name, separator))
@@ -52,7 +52,7 @@ bool san_pattern_matches(std::string_view pattern, SanType type, std::string_vie
 }  // namespace
 
 bool san_matches(std::string_view patterns, SanType type, std::string_view name) {
-  if (name.empty() || name.find('\0') != std::string_view::npos) return false;
+  if (name.empty() || name.contains('\0')) return false;
   while (!patterns.empty())
     if (san_pattern_matches(take_san_part(patterns, ','), type, name)) return true;
   return false;

@@ -1,5 +1,5 @@
 openapi = custom_target('openapi', input: '../../api/openapi.yaml', output: 'openapi.cpp',
-  command: [find_program('../../scripts/embed_openapi.py'), '@INPUT@', '@OUTPUT@'])
+  command: [python, files('../../scripts/embed_openapi.py'), '@INPUT@', '@OUTPUT@'])
 
 # A source may be apart from its folder because a file-local name clashes there.
 api_hot = {

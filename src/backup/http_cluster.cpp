@@ -385,7 +385,7 @@ class HttpCluster final : public Cluster {
                          .cancelled = interrupted_};
     // An interrupted command still unlocks its buckets.
     if ((request.method == "DELETE" && target.starts_with(restores_path)) ||
-        target.find("?step=cancel") != std::string::npos)
+        target.contains("?step=cancel"))
       request.cancelled = nullptr;
     if (target == follower_report_path && interrupted_()) {
       request.cancelled = nullptr;

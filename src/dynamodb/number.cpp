@@ -104,7 +104,7 @@ std::size_t size_of_number(std::string_view number) {
 }
 
 void append_plain_number(std::string& out, std::string_view number) {
-  if (number.find('e') == std::string_view::npos) {
+  if (!number.contains('e')) {
     out += number;
     return;
   }

@@ -131,7 +131,7 @@ class Transcoder {
     if (type == Type::string) {
       out_.append("{\"S\":").append(text).push_back('}');
       if (size_ != nullptr) *size_ += json_characters(text, buffer_).size();
-    } else if (type == Type::number && text.find('e') == std::string_view::npos) {
+    } else if (type == Type::number && !text.contains('e')) {
       out_.append("{\"N\":\"").append(text).append("\"}");
       if (size_ != nullptr) *size_ += size_of_number(text);
     } else {

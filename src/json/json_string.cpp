@@ -75,7 +75,7 @@ std::optional<std::string> parse_json_string(std::string_view quoted) {
 }
 
 std::string_view json_characters(std::string_view quoted, std::string& buffer) {
-  if (quoted.find('\\') == std::string_view::npos) return quoted.substr(1, quoted.size() - 2);
+  if (!quoted.contains('\\')) return quoted.substr(1, quoted.size() - 2);
   std::optional<std::string> decoded = parse_json_string(quoted);
   check(decoded.has_value());
   buffer = *std::move(decoded);

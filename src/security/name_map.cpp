@@ -61,7 +61,7 @@ Status check_rule(std::string_view pattern, std::string name) {
   const auto wrong = [](const char* why) { return Error{ErrorCode::invalid_argument, why}; };
   if (pattern.empty() || name.empty()) return wrong("a rule has the form PATTERN=NAME");
   if (pattern.front() == ' ') return wrong("remove the space before the pattern");
-  if (pattern.find("**") != std::string_view::npos || name.find("**") != std::string::npos)
+  if (pattern.contains("**") || name.contains("**"))
     return wrong("two stars need text between them");
   const auto stars = std::ranges::count(name, '*');
   if (stars != 0 && stars != std::ranges::count(pattern, '*'))
@@ -109,8 +109,7 @@ std::optional<std::string> NameMap::apply(const Rule& rule, std::string_view tex
     const std::string_view raw = (*matches)[i - 1];
     if (raw.size() > cluster::AccessLimits::name_bytes) return std::string();
     const std::string match = escape_ ? escape_match(raw) : std::string(raw);
-    if (i + 1 < rule.name.size() && match.find(rule.name[i].front()) != std::string::npos)
-      return std::string();
+    if (i + 1 < rule.name.size() && match.contains(rule.name[i].front())) return std::string();
     name.append(match).append(rule.name[i]);
   }
   return cluster::check_access_name("user", name) ? name : std::string();

@@ -94,7 +94,7 @@ void AsyncOutput::write(std::string_view line) {
 
 Status AsyncOutput::write_and_wait(std::string_view lines, std::chrono::milliseconds timeout) {
   const auto deadline = std::chrono::steady_clock::now() + timeout;
-  const Error stalled{ErrorCode::timeout, "the reader has stalled"};
+  Error stalled{ErrorCode::timeout, "the reader has stalled"};
   if (!flush(timeout)) return stalled;
   const std::uint64_t lost = dropped();
   write(lines);

@@ -110,7 +110,7 @@ Status parse_name_map(std::string_view setting, const std::string& text, securit
   return {};
 }
 
-bool is_jwks_url(const std::string& location) { return location.find("://") != std::string::npos; }
+bool is_jwks_url(const std::string& location) { return location.contains("://"); }
 
 /// Errors do not quote the URL, which may hold a password.
 Result<net::HttpClientRequest> jwks_request(const JwtConfig& config) {

@@ -36,7 +36,7 @@ bool may_have_run_marker(const std::string& directory) {
 // An Error has no errno, and its code io also stands for sockets and commands.
 bool is_disk_error(const Error& error) {
   return std::ranges::any_of(disk_error_numbers, [&error](int number) {
-    return error.message.find(std::system_category().message(number)) != std::string::npos;
+    return error.message.contains(std::system_category().message(number));
   });
 }
 

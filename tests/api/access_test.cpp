@@ -104,7 +104,7 @@ struct Secured : Bench {
   }
 };
 
-bool has(const std::string& text, const std::string& part) { return text.find(part) != text.npos; }
+bool has(const std::string& text, const std::string& part) { return text.contains(part); }
 
 /// Who may call a route on the key t1/k of bucket b. Does not look at Route::permission.
 Users expected_users(const Route& route, const Users& everybody) {

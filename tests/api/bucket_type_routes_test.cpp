@@ -30,7 +30,7 @@ struct Typed : Bench {
 };
 
 bool says(const HttpResponse& response, std::string_view text) {
-  return response.body.view().find(text) != std::string_view::npos;
+  return response.body.view().contains(text);
 }
 
 TEST_CASE("a bucket's type is shown, and can be sent back") {

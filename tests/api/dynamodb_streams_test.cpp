@@ -148,7 +148,7 @@ TEST_CASE("only a new setting of a table needs every member to confirm its encry
   };
   CHECK(!offer(R"({"encrypted":true})").admit({}, table));
   for (const char* vitals : {"{}", ""}) {
-    CHECK(offer(vitals).admit({}, table).value().problem.detail.find("n7") != std::string::npos);
+    CHECK(offer(vitals).admit({}, table).value().problem.detail.contains("n7"));
     CHECK(!offer(vitals).admit(table.protection, table));
   }
 }

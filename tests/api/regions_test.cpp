@@ -68,8 +68,8 @@ TEST_CASE("a cluster without regions has no fields for them") {
                                    "/v1/ring/locate/users/ann", "/v1/cluster"}) {
     CAPTURE(target);
     const std::string text = bench.json(target).dump();
-    CHECK(text.find("region") == std::string::npos);
-    CHECK(text.find("scope") == std::string::npos);
+    CHECK(!text.contains("region"));
+    CHECK(!text.contains("scope"));
   }
 }
 
@@ -189,7 +189,7 @@ TEST_CASE("a restore learns beforehand which nodes it needs to recreate a bucket
   CHECK(checked["possible"] == false);
   CHECK(checked["bucket"] == "users");
   CHECK(checked["temporary"] == true);
-  CHECK(checked.value("reason", "").find("(n3)") != std::string::npos);
+  CHECK(checked.value("reason", "").contains("(n3)"));
   CHECK(check_with(R"({"ttl":5})")["possible"] == true);
   bench.peers.all_there = true;
   CHECK(check_with(R"({"regions":"us:3"})")["possible"] == true);
@@ -280,7 +280,7 @@ TEST_CASE("the overview reports a region that is cut off once, with its lag") {
   for (const json& advice : overview["advice"]) codes.push_back(advice["code"]);
   REQUIRE(codes == std::vector<std::string>{"region_unreachable", "no_arbiter", "one_region"});
   CHECK(overview["advice"][0]["severity"] == "warning");
-  CHECK(overview["advice"][0]["text"].get<std::string>().find("(lag 5 min)") != std::string::npos);
+  CHECK(overview["advice"][0]["text"].get<std::string>().contains("(lag 5 min)"));
   CHECK(overview["health"]["sentence"] == overview["replication"]["sentence"]);
 }
 

@@ -63,7 +63,7 @@ bool is_about_keys(const Route& route) {
 /// The DynamoDB API has one code for all. Its handler would report a missing operation instead.
 bool is_rejection(const Route& route, const HttpResponse& response, std::string_view code) {
   if (route.protocol == Protocol::native) return problem_code(response) == code;
-  return response.body.view().find("#ValidationException") != std::string_view::npos;
+  return response.body.view().contains("#ValidationException");
 }
 
 HttpResponse read_key(Bench& bench, HeaderList headers) {
@@ -80,7 +80,7 @@ TEST_CASE("every route rejects the restricted headers that it can neither obey n
       const bool harmless = (route.method == HttpMethod::get && !header.on_reads) ||
                             header.kind == Kind::idempotency ||
                             (header.kind == Kind::about_value && !is_about_keys(route));
-      if (harmless || route.headers.find(header.name) != std::string_view::npos) continue;
+      if (harmless || route.headers.contains(header.name)) continue;
       CAPTURE(route.path, header.name);
       const HttpResponse response =
           bench.ask(route.method, sample_target(route), "", {{header.name, "1"}});
@@ -236,7 +236,7 @@ TEST_CASE("stored metadata that is no valid header stays readable") {
   CHECK(batch["results"][0]["meta"]["first name"] == "Ana\r\nX: y");
   store_values(bench, 2, meta);
   const HttpResponse parts = read_key(bench, {{"Accept", "multipart/mixed"}});
-  CHECK(parts.body.view().find("first%20name: Ana  X: y\r\n") != std::string_view::npos);
+  CHECK(parts.body.view().contains("first%20name: Ana  X: y\r\n"));
 }
 
 TEST_CASE("If-Match takes a weak ETag, and 304 comes before 416") {

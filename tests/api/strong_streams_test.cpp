@@ -139,7 +139,7 @@ TEST_CASE("a strong watch that cannot learn of changes fails with quorum_not_met
   strong.next(response);
   const std::string last = strong.next(response);
   CHECK(last.starts_with(cursor_here + "event: error\ndata: {"));
-  CHECK(last.find(R"("code":"quorum_not_met","detail":"why","retryable":true)") != last.npos);
+  CHECK(last.contains(R"("code":"quorum_not_met","detail":"why","retryable":true)"));
   CHECK(strong.next(response).empty());
   const HttpResponse poll = strong.get("/v1/watch/b?feed=longpoll");
   CHECK(poll.status == 503);

@@ -66,7 +66,7 @@ std::string keys(const std::string& id) {
   return "aws_access_key_id = " + id + "\naws_secret_access_key = s\n";
 }
 
-bool mentions(const std::string& text, const char* word) { return text.find(word) != text.npos; }
+bool mentions(const std::string& text, const char* word) { return text.contains(word); }
 
 TEST_CASE("a section of an AWS file is read with its nested settings and without comments") {
   const std::string file =

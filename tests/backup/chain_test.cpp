@@ -140,8 +140,7 @@ TEST_CASE("a backup does not depend on an earlier object that it cannot read") {
           name = chunk_name(victim == "base" ? chunk.id : chunk.patches.front());
       if (fault == "corrupt") world.store.objects[name].bytes[20] ^= 1;
       if (fault == "missing") world.store.objects.erase(name);
-      if (fault != "archived" && victim != "manifest")
-        CHECK(world.problems().find(name) != std::string::npos);
+      if (fault != "archived" && victim != "manifest") CHECK(world.problems().contains(name));
       bool archived = fault == "archived";
       world.environment.fault = [&](const std::string& step) -> Status {
         if (step == "put " + name) archived = false;

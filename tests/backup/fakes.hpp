@@ -186,7 +186,7 @@ struct MemoryCluster : Cluster {
       if (Status room = check_room(name); !room) return room;
       Bucket& changed = buckets[name];
       changed.properties = properties;
-      if (changed.era == 0 && properties.find("strong") != std::string::npos)
+      if (changed.era == 0 && properties.contains("strong"))
         changed = {{}, properties, changed.generation + 1, ++era};
       return Status();
     });
@@ -261,7 +261,7 @@ struct MemoryCluster : Cluster {
     if (!locks.contains(name)) return Error{ErrorCode::stale_epoch, "the lock is lost"};
     check(locks.at(name) == restore);
     return environment.step("replace " + name, [&] {
-      const bool strong = properties.find("strong") != std::string::npos;
+      const bool strong = properties.contains("strong");
       buckets[name] = {{}, properties, buckets[name].generation + 1, strong ? ++era : 0};
       return Status();
     });
@@ -275,7 +275,7 @@ struct MemoryCluster : Cluster {
       if (batch.lock != holder)
         return batch.lock == 0 ? Error{ErrorCode::busy, "restoring"}
                                : Error{ErrorCode::exists, "the lock is lost"};
-      if (!down.empty() && to.properties.find(R"("w":3)") != std::string::npos)
+      if (!down.empty() && to.properties.contains(R"("w":3)"))
         return Error{ErrorCode::busy, "quorum not met: nothing was done; try again"};
       if (to.era != 0 && to.properties.ends_with(R"("value_max":1})"))
         return Error{ErrorCode::io, "value_too_large"};

@@ -43,8 +43,8 @@ TEST_CASE("a change counts by its stamp, also behind a later one in the log or i
   REQUIRE(world.create_of(world.live).has_value());
   for (int i = 0; i < 4; ++i) world.step();
   const std::string contents = world.restored(time + 2 * second);
-  CHECK(contents.find("of a transaction") != std::string::npos);
-  CHECK(contents.find("fast clock") == std::string::npos);
+  CHECK(contents.contains("of a transaction"));
+  CHECK(!contents.contains("fast clock"));
   CHECK(world.restored(time + 3 * second) == world.live.contents());
 }
 
@@ -99,16 +99,16 @@ TEST_CASE("stamps in the future leave a gap, which ends without a new base") {
   }
   SECTION("in one shard") { world.live.change("key1", "misdated", before + 20 * second); }
   const WallTime within = world.step();
-  CHECK(world.environment.notices.find("in the future") != std::string::npos);
+  CHECK(world.environment.notices.contains("in the future"));
   CHECK(world.ranges().back().to == before);
   CHECK(world.live.followed.at(0).earliest == 0);
   CHECK(world.restored(latest_time) == world.past[before]);
-  CHECK(world.environment.notices.find("are left out") != std::string::npos);
+  CHECK(world.environment.notices.contains("are left out"));
   for (int i = 0; i < 10; ++i) world.step();
   world.environment.notices.clear();
   CHECK(world.restore(FollowWorld::to(within)).error().code == ErrorCode::not_found);
   CHECK(world.restored(latest_time) == world.live.contents());
-  CHECK(world.environment.notices.find("are left out") == std::string::npos);
+  CHECK(!world.environment.notices.contains("are left out"));
   CHECK(world.store.names("manifests/").size() == 1);
 }
 
@@ -117,7 +117,7 @@ TEST_CASE("stamps that lead by no more than clocks differ leave no gap") {
   world.live.clock_floor = world.environment.true_time() + second + stamp_lead_max;
   for (int i = 0; i < 3; ++i) world.step();
   CHECK(world.ranges().size() == 1);
-  CHECK(world.environment.notices.find("warning") == std::string::npos);
+  CHECK(!world.environment.notices.contains("warning"));
 }
 
 TEST_CASE("the times that a log got from a wrong clock are retracted once the time is steady") {
@@ -174,8 +174,7 @@ TEST_CASE("a missing, damaged or exchanged log object fails verification and lat
     CHECK(world.ranges().at(0).to == (fault == 2 ? after - 2 * second : before));
     CHECK(world.log_problems() == 1);
     CHECK(world.restore(FollowWorld::to(after)).error().code == ErrorCode::corruption);
-    if (fault < 2)
-      CHECK(world.restored(after).find("intact up to " + rfc3339(before)) != std::string::npos);
+    if (fault < 2) CHECK(world.restored(after).contains("intact up to " + rfc3339(before)));
     CHECK(world.target.contents().empty());
     CHECK(world.restored(before) == world.past[before]);
   }
@@ -218,7 +217,7 @@ TEST_CASE("a follower takes one new base after a corrupt object, whose repair re
     CHECK(world.store.names("manifests/").size() == 2);
   }
   for (const std::string& text : {name, "restorable from " + rfc3339(world.ranges().back().from)})
-    CHECK(world.environment.notices.find(text) != std::string::npos);
+    CHECK(world.environment.notices.contains(text));
   CHECK(world.restored(latest_time) == world.live.contents());
   world.store.objects[name].bytes[20] ^= 1;
   CHECK(world.restored(time) == world.past[time]);
@@ -341,8 +340,7 @@ TEST_CASE("an encrypted log is restored only with its key") {
   FollowWorld world(true, &keyring);
   world.live.change("key1", "secret");
   world.step();
-  for (const auto& [name, object] : world.store.objects)
-    CHECK(object.bytes.find("secret") == std::string::npos);
+  for (const auto& [name, object] : world.store.objects) CHECK(!object.bytes.contains("secret"));
   CHECK(world.restored(latest_time) == world.live.contents());
   world.keys = nullptr;
   CHECK(world.restored(latest_time).ends_with("pass --key-file"));

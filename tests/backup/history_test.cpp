@@ -99,7 +99,7 @@ class History {
     if (created) REQUIRE(names.back() == manifest_name(created->summary.id));
     if (created) REQUIRE(cluster_.clock_ahead == 0);
     if (created && !unfinished_.empty()) {
-      REQUIRE(world_.environment.notices.find(unfinished_) != std::string::npos);
+      REQUIRE(world_.environment.notices.contains(unfinished_));
       ++totals_.warned;
     }
     if (names.empty() || !saved_.try_emplace(names.back(), now).second) return;

@@ -37,7 +37,7 @@ TEST_CASE("a restore by prefix keeps the indexes that a bucket has") {
   REQUIRE(world.restore(options).has_value());
   CHECK(world.target.indexes["small"].size() == 1);
   CHECK(world.target.indexes["small"].contains("age"));
-  CHECK(world.environment.notices.find(by_email) != std::string::npos);
+  CHECK(world.environment.notices.contains(by_email));
 }
 
 TEST_CASE("a repeated restore by prefix creates the indexes that the interrupted one did not") {
@@ -68,7 +68,7 @@ TEST_CASE("replacing some keys of a bucket does not bring back an index that was
   options.prefix = "key1";
   REQUIRE(world.restore(options).has_value());
   CHECK(world.target.indexes["small"].empty());
-  CHECK(world.environment.notices.find(by_email) != std::string::npos);
+  CHECK(world.environment.notices.contains(by_email));
 }
 
 TEST_CASE("a cluster below feature level 4 gets the keys without the indexes") {
@@ -96,7 +96,7 @@ TEST_CASE("a restore keeps a strong bucket locked until its unique indexes are b
     CHECK(polls == 3);
     CHECK(world.target.locks.empty());
     CHECK(world.target.indexes["ledger"] == world.source.indexes["ledger"]);
-    CHECK((world.environment.notices.find("has failed") != std::string::npos) == (end == "failed"));
+    CHECK((world.environment.notices.contains("has failed")) == (end == "failed"));
   }
 }
 

@@ -10,9 +10,7 @@ using namespace std::chrono_literals;
 
 constexpr WallTime day = 86'400'000'000;
 
-bool mentions(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+bool mentions(const std::string& text, const std::string& part) { return text.contains(part); }
 
 RestoreOptions by_prefix(const std::string& prefix, const std::string& backup = "") {
   RestoreOptions options = replacing();

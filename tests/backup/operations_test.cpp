@@ -44,7 +44,7 @@ TEST_CASE("the next backup reuses unchanged chunks and rewrites a damaged one") 
   REQUIRE(world.create().has_value());
   const std::string victim = world.store.names("chunks/").front();
   world.store.objects[victim].bytes[20] ^= 1;
-  CHECK(world.problems().find(victim + " is damaged") != std::string::npos);
+  CHECK(world.problems().contains(victim + " is damaged"));
   const auto second = world.create();
   REQUIRE(second.has_value());
   CHECK(second->chunks_written == 1);
@@ -62,7 +62,7 @@ TEST_CASE("an intact chunk under the name of another is damage") {
   REQUIRE(world.create().has_value());
   const auto names = world.store.names("chunks/");
   world.store.objects[names.front()] = world.store.objects[names.back()];
-  CHECK(world.problems().find(names.front() + " is damaged") != std::string::npos);
+  CHECK(world.problems().contains(names.front() + " is damaged"));
   const auto restored = world.restore();
   REQUIRE(restored.has_value());
   CHECK(restored->problems.size() == 1);
@@ -80,7 +80,7 @@ TEST_CASE("a non-empty bucket is replaced only on request, and only by an intact
   const std::string victim = world.store.names("chunks/").back();
   const auto saved = world.store.objects.extract(victim);
   CHECK(world.restore(replacing()).error().code == ErrorCode::corruption);
-  CHECK(world.environment.notices.find(victim + " is missing") != std::string::npos);
+  CHECK(world.environment.notices.contains(victim + " is missing"));
   CHECK(world.target.contents() == before);
 
   world.store.objects[victim] = saved.mapped();
@@ -250,8 +250,7 @@ TEST_CASE("a strong bucket is one cut, and is read again if that is lost") {
     };
     const auto created = world.create();
     world.heal();
-    CHECK((world.environment.notices.find("restarting bucket ledger") != std::string::npos) ==
-          (losses > 0));
+    CHECK((world.environment.notices.contains("restarting bucket ledger")) == (losses > 0));
     if (losses == 100) {
       CHECK(created.error().code == ErrorCode::busy);
       CHECK(world.store.names("manifests/").empty());
@@ -303,7 +302,7 @@ TEST_CASE("a bucket is not dropped if it cannot be created, and a later failure 
     return step == "configure ledger" ? Error{ErrorCode::io, "injected"} : Status();
   };
   CHECK(!world.restore(replacing()));
-  CHECK(world.environment.notices.find("keys of bucket ledger were deleted") != std::string::npos);
+  CHECK(world.environment.notices.contains("keys of bucket ledger were deleted"));
 }
 
 TEST_CASE("only a cluster that cannot know the backup's later eras skips some") {
@@ -356,8 +355,7 @@ TEST_CASE("an encrypted backup needs its key, except to be pruned") {
   world.keys = &right;
   REQUIRE(world.create().has_value());
   CHECK(world.create()->chunks_written == 0);
-  for (const auto& [name, object] : world.store.objects)
-    CHECK(object.bytes.find("small") == std::string::npos);
+  for (const auto& [name, object] : world.store.objects) CHECK(!object.bytes.contains("small"));
   for (const Keyring* const keys : {&wrong, static_cast<const Keyring*>(nullptr)}) {
     world.keys = keys;
     CHECK(world.restore().error().code == ErrorCode::invalid_argument);
@@ -388,8 +386,8 @@ TEST_CASE("a restore warns if a bucket stops or starts being strong") {
     return plan_setup(saved, present, {}, false)->warnings;
   };
   for (const BucketInfo& other : {eventual, unconfigured}) {
-    CHECK(warnings(other, {strong}).at(0).find("becomes eventual") != std::string::npos);
-    CHECK(warnings(strong, {other}).at(0).find("becomes strong") != std::string::npos);
+    CHECK(warnings(other, {strong}).at(0).contains("becomes eventual"));
+    CHECK(warnings(strong, {other}).at(0).contains("becomes strong"));
     CHECK(warnings(other, {eventual}).empty());
   }
   CHECK(warnings(strong, {strong}).empty());
@@ -428,7 +426,7 @@ TEST_CASE("a restore lowers the shards to fit, or keeps the buckets that it coul
   world.target.shard_room = 1;
   const Result<RestoreReport> refused = world.restore(options);
   REQUIRE(!refused);
-  CHECK(refused.error().message.find("too many shards; nothing was changed") != std::string::npos);
+  CHECK(refused.error().message.contains("too many shards; nothing was changed"));
   CHECK(world.target.contents() == before);
 
   world.target.shard_room = 15;
@@ -436,9 +434,9 @@ TEST_CASE("a restore lowers the shards to fit, or keeps the buckets that it coul
   for (const std::string& name : options.buckets) {
     CHECK(world.target.buckets[name].properties == with_shards(4));
     CHECK(world.target.buckets[name].records == world.source.buckets[name].records);
-    CHECK(world.environment.notices.find(name + " gets shards=4") != std::string::npos);
+    CHECK(world.environment.notices.contains(name + " gets shards=4"));
   }
-  CHECK(world.environment.notices.find("shards=8") == std::string::npos);
+  CHECK(!world.environment.notices.contains("shards=8"));
 }
 
 TEST_CASE("the default backup is never a guess between clusters") {

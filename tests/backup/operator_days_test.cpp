@@ -260,7 +260,7 @@ class Days {
       for (const std::optional<WallTime> at : {std::optional<WallTime>(), {latest_time}}) {
         world_.target.wipe();
         if (world_.restore(TimelineWorld::recipe(name, at, id)) &&
-            world_.target.contents().find(record) != std::string::npos)
+            world_.target.contents().contains(record))
           return true;
       }
     return false;

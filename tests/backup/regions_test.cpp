@@ -33,9 +33,7 @@ struct RegionWorld : BackupWorld {
   }
 };
 
-bool mentions(const std::string& text, const char* part) {
-  return text.find(part) != std::string::npos;
-}
+bool mentions(const std::string& text, const char* part) { return text.contains(part); }
 
 TEST_CASE("a restore gives buckets their regions and scope") {
   RegionWorld world;

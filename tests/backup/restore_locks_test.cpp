@@ -59,12 +59,12 @@ TEST_CASE("a failed restore reports its locks, and a later backup fails") {
     return step == "write small" ? interruption() : Status();
   };
   REQUIRE(!world.restore());
-  CHECK(world.environment.notices.find("DELETE /v1/backup/restores/") != std::string::npos);
+  CHECK(world.environment.notices.contains("DELETE /v1/backup/restores/"));
   world.heal();
   world.store.objects.clear();
   const auto created = world.create_of(world.target);
   REQUIRE(!created);
-  CHECK(created.error().message.find("DELETE /v1/backup/restores/") != std::string::npos);
+  CHECK(created.error().message.contains("DELETE /v1/backup/restores/"));
   CHECK(world.store.names("manifests/").empty());
 }
 
@@ -112,7 +112,7 @@ TEST_CASE("a restore that was abandoned changes nothing more, and claims no lock
     options.buckets = {"large"};
     CHECK(!world.restore(options));
     CHECK(world.target.contents() == abandoned);
-    CHECK(world.environment.notices.find("clients cannot use") == std::string::npos);
+    CHECK(!world.environment.notices.contains("clients cannot use"));
   }
 }
 
@@ -128,8 +128,8 @@ TEST_CASE("keys that differ under a lock are not blamed on clients") {
   const auto restored = world.restore(options);
   REQUIRE(!restored);
   CAPTURE(restored.error().message);
-  CHECK(restored.error().message.find("pending as hints") != std::string::npos);
-  CHECK(restored.error().message.find("client") == std::string::npos);
+  CHECK(restored.error().message.contains("pending as hints"));
+  CHECK(!restored.error().message.contains("client"));
 }
 
 }  // namespace

@@ -24,7 +24,7 @@ TEST_CASE("an empty backup is not the default while another has keys") {
 TEST_CASE("a restore names the much larger backup of the cluster that was replaced") {
   const auto chosen = latest_backup({entry("old", 7, 500), entry("new", 8, 3)}, 1, 8);
   CHECK(chosen->id == "new");
-  CHECK(chosen->doubt.find("old") != std::string::npos);
+  CHECK(chosen->doubt.contains("old"));
   CHECK(latest_backup({entry("old", 7, 500), entry("new", 8, 490)}, 1, 8)->doubt.empty());
   CHECK(latest_backup({entry("a", 7, 500), entry("b", 8, 3), entry("c", 7, 500)}, 1, 8)
             ->doubt.empty());

@@ -114,7 +114,7 @@ TEST_CASE("a full quota is a lack of space, whatever its status") {
 TEST_CASE("an archived or retained object fails for good, and the message says why") {
   const auto is_denied = [](const S3Failure& failure, const char* word) {
     return failure.error.code == ErrorCode::denied && !failure.stale_credentials &&
-           failure.error.message.find(word) != std::string::npos;
+           failure.error.message.contains(word);
   };
   CHECK(is_denied(failure_for("GET", 403, "InvalidObjectState"), "archived"));
   CHECK(is_denied(failure_for("DELETE", 403, "AccessDenied"), "s3:DeleteObject"));

@@ -59,7 +59,7 @@ TEST_CASE("a restore resumes although restored keys have expired, and names its 
   REQUIRE(world.target.buckets["early"].records.erase(hash64("session")) == 1);
   const auto report = world.restore();
   CHECK(report->resumed);
-  CHECK(world.environment.notices.find(report->backup.id) != std::string::npos);
+  CHECK(world.environment.notices.contains(report->backup.id));
 }
 
 TEST_CASE("a restore fails if what it has written is discarded while it runs") {
@@ -100,7 +100,7 @@ TEST_CASE("a restore by prefix keeps the bucket's other keys and its properties"
   options.prefix = "key1";
   CHECK(world.restore(options)->keys == 11);
   const std::string expected = world.target.contents();
-  CHECK(expected.find("newer") != std::string::npos);
+  CHECK(expected.contains("newer"));
   CHECK(world.target.buckets["large"].properties == R"({"ttl":9})");
 
   world.target.put("large", "key1", "spoiled");

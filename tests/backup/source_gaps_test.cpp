@@ -9,9 +9,7 @@ using namespace std::chrono_literals;
 
 using Names = std::vector<std::string>;
 
-bool mentions(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+bool mentions(const std::string& text, const std::string& part) { return text.contains(part); }
 
 /// The follower has taken its first base.
 struct World : TimelineWorld {

@@ -55,7 +55,7 @@ TEST_CASE("a backup leaves out a table that is replaced before its cut, and a re
     return Status();
   };
   REQUIRE(world.create().has_value());
-  CHECK(world.environment.notices.find("table carts") != std::string::npos);
+  CHECK(world.environment.notices.contains("table carts"));
   const Result<RestoreReport> report = world.restore();
   REQUIRE(report.has_value());
   world.check_only_orders_as("orders");
@@ -91,7 +91,7 @@ TEST_CASE("a backup without table definitions deletes nothing, and its other buc
   const std::string before = world.target.contents();
   const Result<RestoreReport> refused = world.restore(options);
   REQUIRE(!refused.has_value());
-  CHECK(refused.error().message.find("no table definitions") != std::string::npos);
+  CHECK(refused.error().message.contains("no table definitions"));
   CHECK(world.target.contents() == before);
   CHECK(world.target.locks.empty());
 
@@ -103,7 +103,7 @@ TEST_CASE("a backup without table definitions deletes nothing, and its other buc
 TEST_CASE("missing table definitions fail a verification and a restore into empty buckets") {
   TableWorld world;
   world.create_as_0_4_0();
-  CHECK(world.problems().find("no table definitions") != std::string::npos);
+  CHECK(world.problems().contains("no table definitions"));
   const Result<RestoreReport> report = world.restore();
   REQUIRE(report.has_value());
   CHECK(report->problems.size() == 1);

@@ -226,7 +226,7 @@ TEST_CASE("a latest state that lacks a region replaces keys only if the user nam
   CHECK(world.restore(World::recipe("carts", latest_time))->keys == 9);
   const auto refused = world.restore(World::recipe("carts", latest_time));
   REQUIRE_FALSE(refused.has_value());
-  CHECK(refused.error().message.find("lacks region west") != std::string::npos);
+  CHECK(refused.error().message.contains("lacks region west"));
   CHECK(world.restore(World::recipe("carts", latest_time, "1"))->keys == 8);
   CHECK(world.restore(World::recipe("carts", latest_time, "2"))->keys == 9);
 }

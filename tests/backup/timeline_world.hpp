@@ -27,9 +27,7 @@ struct TimelineCluster final : MemoryCluster {
   Feed& feed_of(const std::string& name) {
     return feeds[{founding, name, buckets[name].generation}];
   }
-  bool has_history(const std::string& name) {
-    return buckets[name].properties.find("history") != std::string::npos;
-  }
+  bool has_history(const std::string& name) { return buckets[name].properties.contains("history"); }
   /// Dates all that has changed since the last call, by a client or by a restore.
   void commit() {
     for (const auto& [name, bucket] : buckets) {
@@ -203,9 +201,7 @@ struct TimelineWorld : BackupWorld {
     for (const std::string& journal : store.names("restores/")) store.objects.erase(journal);
     return reached ? Attempt::abandoned : finished ? Attempt::finished : Attempt::rejected;
   }
-  bool said(const std::string& text) const {
-    return environment.notices.find(text) != std::string::npos;
-  }
+  bool said(const std::string& text) const { return environment.notices.contains(text); }
   std::vector<std::string> ids() { return *repository().backup_ids(); }
   std::vector<RestorableRange> ranges() {
     Repository at = repository();

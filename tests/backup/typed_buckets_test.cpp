@@ -60,7 +60,7 @@ TEST_CASE("a restore changes nothing if a target cannot take its bucket's type")
     const Result<RestoreReport> report = world.restore(options);
     REQUIRE(!report);
     CHECK(report.error().code == expected);
-    CHECK(report.error().message.find("type=counter") != std::string::npos);
+    CHECK(report.error().message.contains("type=counter"));
     CHECK(world.target.contents() == before);
     CHECK(world.store.names("restores/").empty());
   }

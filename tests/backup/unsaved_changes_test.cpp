@@ -41,7 +41,7 @@ struct NightlyWorld : RollbackWorld {
     Repository from(nightly, environment, keys, std::chrono::hours(1));
     return restore_backup(live, from, options);
   }
-  bool has_warned() const { return environment.notices.find("warning") != std::string::npos; }
+  bool has_warned() const { return environment.notices.contains("warning"); }
 
   MemoryStore nightly{environment};
 };
@@ -109,7 +109,7 @@ TEST_CASE("a rollback that could not be undone unlocks the bucket and names an o
   const std::string before = world.live.contents();
   const Result<RestoreReport> stopped = world.roll_back();
   REQUIRE(!stopped);
-  CHECK(stopped.error().message.find("--discard-unsaved") != std::string::npos);
+  CHECK(stopped.error().message.contains("--discard-unsaved"));
   CHECK(world.live.contents() == before);
   CHECK(world.live.locks.empty());
   world.options.discard_unsaved = true;

@@ -130,7 +130,7 @@ TEST_CASE("a follower takes a new base if objects return whose numbers were used
     world.store.objects.merge(hidden);
     world.restart();
     change_and_step(world, 8);
-    CHECK(world.environment.notices.find("different logs") != std::string::npos);
+    CHECK(world.environment.notices.contains("different logs"));
     CHECK(world.store.names("manifests/").size() == 2);
     CHECK(world.restored(latest_time) == world.live.contents());
   }
@@ -141,8 +141,7 @@ TEST_CASE("a backup fails if a chunk was written while its share was unmounted, 
   std::map<std::string, MemoryStore::Object> hidden;
   int swaps = 0;
   world.environment.fault = [&](const std::string& step) {
-    if (step.find("put chunks/") != std::string::npos && ++swaps <= 2)
-      world.store.objects.swap(hidden);
+    if (step.contains("put chunks/") && ++swaps <= 2) world.store.objects.swap(hidden);
     return Status();
   };
   REQUIRE_FALSE(world.create().has_value());
@@ -209,7 +208,7 @@ TEST_CASE("the log forgets the interval of a pruned base after an hour") {
               .intervals.size() == intervals);
     world.environment.wait(31min);
   }
-  CHECK(world.environment.notices.find("warning") == std::string::npos);
+  CHECK(!world.environment.notices.contains("warning"));
 }
 
 TEST_CASE("a destination counts as emptied until its backups return or the record is cleared") {

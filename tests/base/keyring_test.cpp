@@ -68,7 +68,7 @@ TEST_CASE("the first entry of a key file decides how new files are written", "[k
   SeededRandom random(1);
   const std::string first = generate_key_file(random), second = generate_key_file(random);
   const MasterKeyId id = Keyring::parse(first)->active_id();
-  CHECK(first.find(key_id_text(id)) != std::string::npos);
+  CHECK(first.contains(key_id_text(id)));
   CHECK(Keyring::parse(first + "plain\n" + second)->active_id() == id);
   const Result<Keyring> rotated = Keyring::parse(second + first);
   CHECK((rotated->active_id() != id && rotated->find(id) != nullptr));
@@ -88,7 +88,7 @@ TEST_CASE("an invalid key file is rejected without being quoted", "[keyring]") {
     CAPTURE(text.substr(0, 80));
     const Result<Keyring> keyring = Keyring::parse(text);
     REQUIRE_FALSE(keyring);
-    CHECK(keyring.error().message.find("0506") == std::string::npos);
+    CHECK(!keyring.error().message.contains("0506"));
   }
 }
 

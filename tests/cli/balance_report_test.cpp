@@ -28,7 +28,7 @@ struct Documents {
   Json& figures() { return arcs["nodes"][0]; }
   bool reports(const std::string& text) const {
     const std::vector<BalanceFinding> found = balance_findings(overview, arcs);
-    return found.size() == 1 && found.front().what.find(text) != std::string::npos;
+    return found.size() == 1 && found.front().what.contains(text);
   }
 
   Json overview, arcs;

@@ -58,7 +58,7 @@ std::string operation(const std::string& line, const std::string& bucket = "b") 
 
 void check_contains(const std::string& text, const std::string& part) {
   CAPTURE(text, part);
-  CHECK(text.find(part) != std::string::npos);
+  CHECK(text.contains(part));
 }
 
 TEST_CASE("a key's line becomes the write that makes it again") {
@@ -394,7 +394,7 @@ TEST_CASE("the names of a JSON object are keys only if the format says so") {
   const std::string record = R"({"key":"k","value":"v"})";
   CHECK(parse(record).pairs == "k=v;");
   CHECK(parse("{}" + record, of_object()).pairs == "key=k;value=v;");
-  CHECK(parse(R"({"id":1} {"id":2})").error.find("json-object") == std::string::npos);
+  CHECK(!parse(R"({"id":1} {"id":2})").error.contains("json-object"));
   ImportOptions nested = of_object();
   nested.records_path = {"data", "users"};
   const Parsed users =

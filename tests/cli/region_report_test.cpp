@@ -17,7 +17,7 @@ using namespace ouro::cli;
 
 namespace {
 
-bool has(std::string_view text, std::string_view part) { return text.find(part) != text.npos; }
+bool has(std::string_view text, std::string_view part) { return text.contains(part); }
 
 Json overview() {
   return Json::parse(R"({

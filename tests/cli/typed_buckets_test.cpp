@@ -64,7 +64,7 @@ TEST_CASE("an edit that sets a field to null or is no object has no patch") {
   const Result<std::string> nested = merge_patch_between("{}", R"({"a":{"b":null}})");
   REQUIRE(!nested.has_value());
   CHECK(nested.error().code == ErrorCode::unsupported);
-  CHECK(nested.error().message.find("\"a.b\"") != std::string::npos);
+  CHECK(nested.error().message.contains("\"a.b\""));
   for (const char* const after : {R"({"a":null})", "[]", "", R"({"a":1,"a":2})", R"({"a":1)"}) {
     CAPTURE(after);
     CHECK(!merge_patch_between(R"({"a":1})", after).has_value());
@@ -135,7 +135,7 @@ TEST_CASE("a field named type that is the user's own is still ignored") {
     CAPTURE(text, first.messages);
     CHECK(first.record.type.empty());
     CHECK(first.record.values.at(0).bytes == "v");
-    CHECK(first.messages.find("ignoring unknown") != std::string::npos);
+    CHECK(first.messages.contains("ignoring unknown"));
   }
 }
 
@@ -150,8 +150,7 @@ TEST_CASE("add takes a negative amount, a quorum, a TTL and an idempotency key")
 }
 
 TEST_CASE("ouro set suggests ouro put") {
-  CHECK(must_be<Usage>({"set", "b", "k", "v"}).text.find(R"(did you mean "put")") !=
-        std::string::npos);
+  CHECK(must_be<Usage>({"set", "b", "k", "v"}).text.contains(R"(did you mean "put")"));
 }
 
 TEST_CASE("the hint for a wrong type is a command that can be pasted") {

@@ -38,7 +38,7 @@ TEST_CASE("a malformed backup record is rejected without quoting it") {
   for (const char* destination : {"", "/secret\n", "/secret\x1b[2J", "/secret\xc2\x9b",
                                   "s3://secret@b", "s3://key:secret/1@b/p"}) {
     CAPTURE(destination);
-    CHECK(refused(state, backup_to(destination)).message.find("secret") == std::string::npos);
+    CHECK(!refused(state, backup_to(destination)).message.contains("secret"));
   }
   const std::string longest(StateLimits::backup_destination_bytes, 'd');
   refused(state, backup_to(longest + "d"));

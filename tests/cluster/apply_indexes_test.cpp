@@ -42,10 +42,10 @@ TEST_CASE("indexes are limited, and keep their bucket from becoming a type witho
   counters.type = BucketType::counter;
   strong.conflicts = Conflicts::strong;
   strong.shards = 1;
-  CHECK(refused(state, SetBucket{"b", counters, BucketContent::nothing}).message.find("indexes") !=
-        std::string::npos);
-  CHECK(refused(state, CreateStrong{"b", CreateStep::suspend, 0, strong}).message.find("indexes") !=
-        std::string::npos);
+  CHECK(
+      refused(state, SetBucket{"b", counters, BucketContent::nothing}).message.contains("indexes"));
+  CHECK(refused(state, CreateStrong{"b", CreateStep::suspend, 0, strong})
+            .message.contains("indexes"));
   CHECK_FALSE(check_level(command(create("b", "i", 1)), 3));
 }
 

@@ -32,7 +32,7 @@ TEST_CASE("the last key of a removed node stays banned, and its name is free") {
   done(state, SetNodeKey{node, "last"});
   done(state, Unstage{node});
   CHECK(refused(state, SetNodeKey{node, "other"}).code == ErrorCode::denied);
-  CHECK(refused(state, join_with(10, "last")).message.find("removed") != std::string::npos);
+  CHECK(refused(state, join_with(10, "last")).message.contains("removed"));
   CHECK(done(state, join_with(10, "new")).node != node);
 }
 

@@ -25,7 +25,7 @@ bool is_fenced(const State& state) {
 }
 
 bool mentions(const Error& error, const char* text) {
-  return error.code == ErrorCode::invalid_argument && error.message.find(text) != std::string::npos;
+  return error.code == ErrorCode::invalid_argument && error.message.contains(text);
 }
 
 TEST_CASE("each change of an empty bucket's type begins a generation behind a fence") {

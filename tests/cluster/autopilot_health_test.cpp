@@ -173,7 +173,7 @@ TEST_CASE("only the arcs that have lost two replicas wait", "[autopilot]") {
   CHECK(f.move_without(dead) == shared);
   CHECK(f.refusals() == Reasons{"sole_copy"});
   const AutoRefusal refusal = f.decision().report.refusals.at(0);
-  CHECK(refusal.detail.find("arcs 0, ") != std::string::npos);
+  CHECK(refusal.detail.contains("arcs 0, "));
   CHECK(refusal.command.ends_with(" --accept-data-loss"));
   for (const auto& [node, known] : f.state.members) {
     if (dead.contains(node)) continue;
@@ -192,7 +192,7 @@ TEST_CASE("a bucket with n=1 holds back only its own arcs, and is named", "[auto
   f.down(n1);
   CHECK(f.step() == "out n1");
   CHECK(std::ssize(f.move_without({n1})) == std::ranges::count(f.state.table.owners, n1));
-  CHECK(f.decision().report.refusals.at(0).detail.find("bucket single") != std::string::npos);
+  CHECK(f.decision().report.refusals.at(0).detail.contains("bucket single"));
 }
 
 TEST_CASE("a region without a spare node does not keep another from healing", "[autopilot]") {
@@ -246,7 +246,7 @@ TEST_CASE("the commands of operator_staged end that refusal", "[autopilot]") {
   Fixture f(6);
   f.down(n1);
   for (const NodeId node : {n2, n4}) done(f.state, StageWeight{node, 2});
-  CHECK(f.decision().report.refusals.at(0).detail.find("for n2, n4:") != std::string::npos);
+  CHECK(f.decision().report.refusals.at(0).detail.contains("for n2, n4:"));
   for (const NodeId node : {n2, n4}) {
     CHECK(f.decision().report.refusals.at(0).command ==
           "ouro cluster unstage " + f.state.members.at(node).name);
@@ -267,7 +267,7 @@ TEST_CASE("the commands of name_in_use end that refusal", "[autopilot]") {
   f.up(n1);
   done(f.state, Settled{n1, f.state.epoch});
   const AutoRefusal refusal = f.decision().report.refusals.at(0);
-  CHECK(refusal.detail.find("arcs 0, ") != std::string::npos);
+  CHECK(refusal.detail.contains("arcs 0, "));
   CHECK(refusal.command == "ouro cluster autopilot retire old-1");
   done(f.state, RetireMembers{{n1}});
   CHECK(f.refusals().empty());

@@ -51,7 +51,7 @@ TEST_CASE("a directory that never began the registered boot is denied, whatever 
   done(state, Register{NodeId(1), registration(101, 500), {1, 500}});
   const Error why = refused(state, Register{NodeId(1), registration(101, 600), {1, 600}});
   CHECK(why.code == ErrorCode::denied);
-  CHECK(why.message.find("--from-backup") != std::string::npos);
+  CHECK(why.message.contains("--from-backup"));
   // Boot 550 never registered.
   done(state, Register{NodeId(1), registration(101, 600), {1, 500, 550, 600}});
   // All that it remembers came after the registered one.

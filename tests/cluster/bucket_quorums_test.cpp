@@ -31,26 +31,26 @@ TEST_CASE("a plan that shrinks below a bucket's numeric quorum is rejected and n
     const Result<TopologyPlan> plan = plan_change(state, {});
     REQUIRE_FALSE(plan);
     CHECK(plan.error().code == ErrorCode::denied);
-    CHECK(plan.error().message.find("ouro bucket set ledger ") != std::string::npos);
+    CHECK(plan.error().message.contains("ouro bucket set ledger "));
   }
   State fits = with_ledger(3, &BucketProperties::w, 2);
   done(fits, StageLeave{NodeId(3)});
-  CHECK(warnings_of(fits).find("ledger") == std::string::npos);
+  CHECK(!warnings_of(fits).contains("ledger"));
 }
 
 TEST_CASE("a lost node may leave in spite of a quorum, with a warning") {
   State state = with_ledger(3, &BucketProperties::w, 3);
   done(state, ForgetLost{{NodeId(3)}, false});
   done(state, StageLeave{NodeId(3)});
-  CHECK(warnings_of(state).find("bucket ledger has w=3") != std::string::npos);
+  CHECK(warnings_of(state).contains("bucket ledger has w=3"));
 }
 
 TEST_CASE("a quorum that is too large already blocks no plan, and blames no node") {
   State state = with_ledger(1, &BucketProperties::w, 3);
   done(state, join(9, "n9"));
   const std::string warnings = warnings_of(state);
-  CHECK(warnings.find("bucket ledger has w=3") != std::string::npos);
-  CHECK(warnings.find("are unreachable") == std::string::npos);
+  CHECK(warnings.contains("bucket ledger has w=3"));
+  CHECK(!warnings.contains("are unreachable"));
 }
 
 TEST_CASE("quorums that need a node that is down are found") {

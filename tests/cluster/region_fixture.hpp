@@ -76,7 +76,7 @@ inline TopologyPlan commit_staged(State& state) {
 }
 
 inline bool mentions(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
+  return text.contains(part);
 }
 
 }  // namespace ouro::cluster::testing

@@ -19,6 +19,7 @@ constexpr Instant start{};
 
 std::vector<NodeId> ids(std::uint32_t first, std::uint32_t count) {
   std::vector<NodeId> nodes;
+  nodes.reserve(count);
   for (std::uint32_t i = 0; i < count; ++i) nodes.push_back(NodeId{first + i});
   return nodes;
 }

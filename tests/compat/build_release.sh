@@ -50,9 +50,11 @@ build() {
     git -C "$root" archive "$commit" | tar -x -C "$cache/source.partial"
     mv "$cache/source.partial" "$cache/source"
   fi
-  # A released commit cannot be changed to satisfy a newer compiler's warnings.
+  # A released commit cannot be changed to satisfy a newer compiler, so it gets the one that it was released with.
+  echo "g++-12 compiles the earlier releases" | ensure_packages
+  ensure_toolchain
   [ -f "$cache/build/build.ninja" ] ||
-    meson setup "$cache/build" "$cache/source" "${unity[@]}" -Dwerror=false
+    CXX=${CXX:-ccache g++-12} meson setup "$cache/build" "$cache/source" "${unity[@]}" -Dwerror=false
   ninja -C "$cache/build" -j "$(default_jobs)" ouro
   cp "$cache/build/ouro" "$cache/ouro.partial"
   mv "$cache/ouro.partial" "$cache/ouro"

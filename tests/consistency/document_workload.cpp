@@ -90,7 +90,7 @@ class DocumentWorkload final : public Workload {
     RestRequest request = requests.at(client_.random().below(requests.size()));
     const RestResponse response = co_await client_.send(std::move(request));
     if (response.outcome != Outcome::applied) co_return false;
-    client_.expect(response.status == 400 && response.body.find("level 4") != std::string::npos,
+    client_.expect(response.status == 400 && response.body.contains("level 4"),
                    "documents need feature level 4", response.body);
     co_return true;
   }

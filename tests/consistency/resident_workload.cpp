@@ -96,7 +96,7 @@ class ResidentWorkload final : public Workload {
     }
     const RestResponse response =
         co_await client_.send(client_.request("GET", "kv", scan.query + scan.cursor));
-    if (response.status == 410 && scan.query.find("snapshot") != std::string::npos) {
+    if (response.status == 410 && scan.query.contains("snapshot")) {
       scan = {};  // an election has ended its pin
       co_return false;
     }

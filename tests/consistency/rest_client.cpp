@@ -25,7 +25,7 @@ RestRequest RestClient::request(const char* method, const std::string& area,
                                 const std::string& rest, std::string body) const {
   const std::string target = "/v1/" + area + "/" + bucket_ + rest;
   if (area == "indexes") return {method, target, std::move(body)};  // it takes no timeout
-  const char* const separator = rest.find('?') == std::string::npos ? "?" : "&";
+  const char* const separator = !rest.contains('?') ? "?" : "&";
   RestRequest made{method, target + separator + "timeout=" + std::to_string(timeout_ / 1ms),
                    std::move(body)};
   made.timeout = timeout_ + 3s;

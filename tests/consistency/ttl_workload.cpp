@@ -94,7 +94,7 @@ class TtlWorkload final : public Workload {
 
   /// True if the response has one of the statuses.
   bool is_answer(const RestResponse& response, std::initializer_list<unsigned> statuses) {
-    if (response.body.find("expiry_unconfirmed") != std::string::npos)
+    if (response.body.contains("expiry_unconfirmed"))
       client_.expect(response.status != 503 || client_.facts().level != FeatureLevel::two,
                      "an expiry is unconfirmed only at level 3", response.body);
     return client_.has_status(response, statuses);

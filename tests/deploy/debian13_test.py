@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Clones the checkout's last commit into a minimal Debian 13, and runs the README's commands as a user with sudo.
 
-The scripts install Debian 13's own compiler and libraries. The compiler cache is kept between runs.
+The scripts install Debian 13's libraries and conda-forge's toolchain. The compiler cache is kept between runs.
 """
 import os
 import re
@@ -39,16 +39,17 @@ class Debian13(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.root = fresh_machine()
+        cls.trust = [f"{name}={value}" for name, value in cls.root.add_micromamba().items()]
         cls.run_visibly("git clone --quiet file:///srv/ouro.git .; git log --oneline -1")
         # Installing packages needs this machine's network. The nodes start later, in a network of their own.
-        cls.run_visibly(f"scripts/quickstart --no-run {JOBS}; c++ --version")
+        cls.run_visibly(f"scripts/quickstart --no-run {JOBS}; . scripts/packages.sh; c++ --version")
 
     @classmethod
     def as_builder(cls, script):
         return ["unshare", "--mount", "sh", "-ec", ENTER, "enter", str(cls.root.path),
                 "/usr/bin/setpriv", "--reuid=builder", "--regid=builder", "--init-groups",
                 "/usr/bin/env", "-i", "-C", f"{HOME}/ouro", f"HOME={HOME}", "USER=builder", "LOGNAME=builder",
-                "LANG=C.UTF-8", "PATH=/usr/local/bin:/usr/bin:/bin", "bash", "-ec", script]
+                *cls.trust, "LANG=C.UTF-8", "PATH=/usr/local/bin:/usr/bin:/bin", "bash", "-ec", script]
 
     @classmethod
     def run_visibly(cls, script):

@@ -18,8 +18,12 @@ def buildah(*arguments):
 
 
 @functools.cache
-def create_base_image():
-    """A minimal Debian 12 takes the name of the Dockerfile's base, so that no registry is needed."""
+def create_base_images():
+    """This machine's micromamba and a minimal Debian 12 take the names of the Dockerfile's images, so that no
+    registry is needed."""
+    container = buildah("from", "scratch")
+    buildah("add", container, sandbox.micromamba(), "/bin/micromamba")
+    buildah("commit", "--rm", container, "docker.io/mambaorg/micromamba:2")
     container = buildah("from", "scratch")
     buildah("add", container, *sandbox.debian(), "/")
     buildah("config", "--env", f"PATH={sandbox.PATH}", container)
@@ -30,7 +34,7 @@ class Image:
     """`layers` has its files, and `config` its settings, with the names of the OCI image format."""
 
     def __init__(self, context, *options):
-        create_base_image()
+        create_base_images()
         self.name = f"ouro-{next(sandbox.SERIAL)}"
         buildah("build", "--isolation=chroot", "--pull-never", "--format=docker", "--file", DOCKERFILE,
                 "--tag", self.name, *options, context)

@@ -68,6 +68,10 @@ def tarball():
     return next(build_packages().glob("*.tar.gz"))
 
 
+def micromamba():
+    return pathlib.Path(shutil.which("micromamba")).resolve()
+
+
 def cached_root(name, release, packages=(), adjust=None):
     """A Debian root with the required packages, apt and `packages`, created once. `adjust` is given its path then."""
     root = CACHE / name
@@ -151,6 +155,12 @@ class Root:
 
     def install(self, *packages):
         self.shell(f"apt-get update && apt-get install -y --no-install-recommends {' '.join(packages)}")
+
+    def add_micromamba(self):
+        """Lets the scripts install the toolchain. With the returned variables, they trust what this machine does."""
+        shutil.copy(micromamba(), self.file("/usr/local/bin"))
+        self.write("/etc/host-ca.crt", pathlib.Path("/etc/ssl/certs/ca-certificates.crt").read_text())
+        return dict.fromkeys(("SSL_CERT_FILE", "PIP_CERT", "CONDA_SSL_VERIFY"), "/etc/host-ca.crt")
 
     def add_repository(self, owner):
         """Creates /srv/ouro.git with the checkout's last commit."""

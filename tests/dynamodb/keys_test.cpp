@@ -212,8 +212,7 @@ Condition random_composite_condition(const KeySchema& schema, const Item& pivot,
         tests.push_back(fmt::format("begins_with({}, {})", attribute, constant));
     }
     const std::string& test = tests[random.below(tests.size())];
-    if (test.find("BETWEEN") != std::string::npos)
-      bounds.push_back(random_scalar(value.type, random));
+    if (test.contains("BETWEEN")) bounds.push_back(random_scalar(value.type, random));
     std::ranges::sort(bounds, precedes);
     for (const Value& bound : bounds) append_stored(values += values.empty() ? "" : ",", bound);
     if (text.empty())

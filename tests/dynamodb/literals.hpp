@@ -41,7 +41,7 @@ std::string message_of(const Result<T>& result) {
 
 /// `part` if `text` has it, and otherwise all of `text`, which a failed check then shows.
 inline std::string part_of(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos ? part : text;
+  return text.contains(part) ? part : text;
 }
 
 }  // namespace ouro::dynamodb::literals

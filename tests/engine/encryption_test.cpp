@@ -65,7 +65,7 @@ struct Vault {
     REQUIRE(names);
     return std::ranges::any_of(*names, [&](const std::string& name) {
       const auto bytes = disk.read_file(directory + "/" + name);
-      return bytes && bytes->find("planted") != std::string::npos;
+      return bytes && bytes->contains("planted");
     });
   }
   std::string largest_table() {
@@ -162,7 +162,7 @@ TEST_CASE("a wrong or missing key is not corruption and changes nothing", "[encr
     t.files.set_keyring(test_keyring(keys));
     const Status checked = check_master_keys(t.disk, "db", *test_keyring(keys));
     CHECK(code_of(checked) == ErrorCode::denied);
-    CHECK(checked.error().message.find(needed) != std::string::npos);
+    CHECK(checked.error().message.contains(needed));
     CHECK(code_of(Inspector::open(t.files, "db")) == ErrorCode::denied);
     CHECK(code_of(repair(t.files, "db")) == ErrorCode::denied);
   }

@@ -28,7 +28,7 @@ struct Records : ValueFixture {
   }
   bool is_stored(const std::string& text) {
     for (const std::string& path : paths())
-      if (files.bytes(path).find(text) != std::string::npos) return true;
+      if (files.bytes(path).contains(text)) return true;
     return false;
   }
   std::size_t bytes_per_value() { return db->stats().value_bytes / model.size(); }

@@ -306,7 +306,7 @@ TEST_CASE("value files are encrypted, and reclaiming each file replaces them all
   const auto stored = list_stored_files(t.files, "db");
   REQUIRE(before.size() > 3);
   for (const std::string& path : before) {
-    CHECK(t.files.bytes(path).find(t.model.at(t.key(42)).substr(100, 16)) == std::string::npos);
+    CHECK(!t.files.bytes(path).contains(t.model.at(t.key(42)).substr(100, 16)));
     CHECK(std::ranges::count(*stored, path, &StoredFile::path) == 1);
   }
   t.reclaim_all(0);

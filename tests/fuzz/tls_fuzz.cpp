@@ -54,7 +54,7 @@ void fuzz_pattern(std::string_view bytes, SanType type) {
   const char separator = type == SanType::dns ? '.' : '/';
   if (!san_matches(pattern, type, name)) return;
   check(std::ranges::count(pattern, separator) == std::ranges::count(name, separator));
-  check(pattern.find('*') != std::string_view::npos || pattern.size() == name.size());
+  check(pattern.contains('*') || pattern.size() == name.size());
 }
 
 }  // namespace

@@ -179,7 +179,7 @@ void corrupt_table(SimCluster& cluster, NodeId node, const std::string& table) {
   cluster.offline_data(node, [](engine::Db& db, const std::string&) { REQUIRE(db.flush_sync()); });
   const DiskProbe probe{cluster, node};
   for (const std::string& path : probe.files(DiskProbe::data, ".sst"))
-    if (probe.disk().bytes(path).find(table) != std::string::npos) probe.disk().flip(path, 80);
+    if (probe.disk().bytes(path).contains(table)) probe.disk().flip(path, 80);
 }
 
 TEST_CASE("indexes are rebuilt after corruption and a full disk", "[index-sim][index-disks]") {

@@ -80,7 +80,7 @@ struct Orders {
     for (std::string line; std::getline(metrics, line);)
       if ((line.starts_with("ouro_storage_cache_hits_total") ||
            line.starts_with("ouro_storage_cache_misses_total")) &&
-          line.find("\"strong\"") != std::string::npos)
+          line.contains("\"strong\""))
         sum += std::stod(line.substr(line.rfind(' ')));
     return sum;
   }

@@ -3,11 +3,12 @@
 import json
 import re
 import shutil
+import sys
 
 from cluster import main
 from example_programs import ROOT, ExampleNode, ExamplePrograms, documented, run
 
-PYTHON = "/usr/bin/python3"  # it has the distribution's pip and setuptools, so no package index is needed
+PYTHON = sys.executable  # it has pip and setuptools, so no package index is needed
 OFFLINE = ["--no-index", "--no-deps", "--no-build-isolation"]
 
 

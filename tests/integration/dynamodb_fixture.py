@@ -1,23 +1,16 @@
 """boto3 against a cluster on loopback. It reads no AWS configuration and looks for no credentials."""
 import json
 import os
-import sys
+
+import boto3
+import botocore.config
+import botocore.exceptions
 
 import cluster
 
 for variable in [name for name in os.environ if name.startswith("AWS_")]:
     del os.environ[variable]
 os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
-
-SYSTEM_PYTHON = "/usr/bin/python3"
-try:
-    import boto3
-    import botocore.config
-    import botocore.exceptions
-except ImportError:
-    if sys.executable == SYSTEM_PYTHON:
-        raise
-    os.execv(SYSTEM_PYTHON, [SYSTEM_PYTHON, "-B", *sys.argv])  # python3-boto3 is installed for this one only
 
 
 def options(port, keys=("any", "any"), ca_file=None, path=""):

@@ -27,14 +27,6 @@ COMPRESSING = """gzip on; gzip_types *; gzip_min_length 1; proxy_set_header Acce
     ignore_invalid_headers off;"""
 
 
-def python_with_requests():
-    """Debian's package serves only the system's interpreter, which need not be the one in PATH."""
-    for python in ("/usr/bin/python3", sys.executable):
-        if subprocess.run(["env", python, "-c", "import requests"], capture_output=True).returncode == 0:
-            return python
-    raise AssertionError("install python3-requests")
-
-
 def compact(document):
     return json.dumps(document, separators=(",", ":"))
 
@@ -268,7 +260,7 @@ class OrdinaryClients(cluster.ClusterTest):
 
     def run_table(self, server):
         clients = {"fetch": ["node", HERE / "relay_fetch.mjs"],
-                   "requests": [python_with_requests(), "-B", HERE / "relay_requests.py"]}
+                   "requests": [sys.executable, "-B", HERE / "relay_requests.py"]}
         cells = [(operation, bucket, size) for operation, buckets in TABLE.items() for bucket in buckets
                  for size in (SIZES[:1] if bucket == "counter" else SIZES)]
         for client, command in clients.items():

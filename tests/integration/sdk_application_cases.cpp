@@ -154,8 +154,7 @@ TEST_CASE("the log has each warning of a node once") {
   std::vector<std::string> warnings;
   ClientOptions options = proxy_options();
   options.log = [&](LogLevel level, std::string_view message) {
-    if (level == LogLevel::warning && message.find("$set") != message.npos)
-      warnings.emplace_back(message);
+    if (level == LogLevel::warning && message.contains("$set")) warnings.emplace_back(message);
   };
   script("pass*");
   const Bucket bucket = Client::open(options).value().bucket("strong");

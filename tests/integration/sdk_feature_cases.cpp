@@ -267,7 +267,7 @@ TEST_CASE("a lock name may have slashes, dots and colons") {
     const Lock lock = Lock::acquire(proxied("strong"), name, {.ttl = 300s}).value();
     CHECK(verdict(lock.fenced().put("named", "v")) == "ok");
     CHECK(verdict(lock.fenced().transact({.then = {Operation::remove("named")}})) == "ok");
-    CHECK(raw("GET", "/v1/leases/strong/" + lock.lease()).find('"' + name + '"') != name.npos);
+    CHECK(raw("GET", "/v1/leases/strong/" + lock.lease()).contains('"' + name + '"'));
   }
 }
 

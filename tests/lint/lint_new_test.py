@@ -100,9 +100,9 @@ class LintNew(unittest.TestCase):
 
     def test_a_unit_that_crashes_clang_tidy_is_split(self):
         # Crashes on several files together, and on c.cpp.
-        self.write("build/clang-tidy-16",
+        self.write("build/clang-tidy-22",
                    '#!/bin/sh\ncase "$*" in *"cpp|"* | *"(c"*) kill -SEGV $$ ;; esac\n')
-        (self.root / "build/clang-tidy-16").chmod(0o755)
+        (self.root / "build/clang-tidy-22").chmod(0o755)
         env = {**os.environ, "PATH": f"{self.root}/build:{os.environ['PATH']}"}
         self.write("a.cpp", "int one() { return 1; }\n")
         self.write("b.cpp", "int two() { return 2; }\n")

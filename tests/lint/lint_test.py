@@ -214,23 +214,11 @@ class Coroutines(Lint):
             "  const int y = x > 3 ? 1 : 2;\n"
             "  co_return co_await next(y);"))
 
-    def test_braces_lambdas_and_conditions_beside_co_await_are_found(self):
-        for line in ("co_await run(Options{.limit = 3});",
-                     "co_await run({1, 2});",
-                     "const int x = co_await run(\n    Options{.limit = 3},\n    4);",
-                     "co_await run(Options{.limit = 3}, co_await other());"):
-            self.rejects(check_coroutines, coroutine(line), "braces")
-        for line in ("co_await run([] { return 1; });",
-                     "co_await [this]() -> Task<void> { co_await sleep(); }();"):
-            self.rejects(check_coroutines, coroutine(line), "lambda")
-        for line in ("co_await run(yes ? a : b);", "const int x = yes ? co_await a() : b;",
-                     "if (yes ? co_await a() : b) return;"):
-            self.rejects(check_coroutines, coroutine(line), "?:")
+    def test_temporaries_beside_co_await_pass(self):
+        self.accepts(check_coroutines, coroutine("co_await run(Options{.limit = 3}, [] { return 1; }, yes ? a : b);"))
 
     def test_text_and_comments_do_not_count(self):
-        self.accepts(check_coroutines, coroutine(
-            '  // co_await what? {1}: no\n  co_await say("what? {} : no");\n'
-            "  /* ? */ co_await say('?');\n  co_await say(R\"(a ? b : {c})\");"))
+        self.accepts(check_coroutines, coroutine('  // CHECK(co_await f());\n  CHECK(say("co_await"));\n  co_return;'))
 
     def test_a_coroutine_lambda_may_not_capture(self):
         text = "spawn([this]() -> Task<void> { co_await sleep(); });"

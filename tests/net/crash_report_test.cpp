@@ -62,12 +62,12 @@ void crash_with_bad_return_address() {
 TEST_CASE("a call through a bad pointer is reported with its callers") {
   const std::string line = report_of(call_bad_pointer);
   CAPTURE(line);
-  CHECK(line.find(R"(signal="SIGSEGV")") != std::string::npos);
+  CHECK(line.contains(R"(signal="SIGSEGV")"));
   CHECK(std::ranges::count(line, 'x') > 6);  // one for each frame
 }
 
 TEST_CASE("a crash is reported although its stack is corrupt") {
-  CHECK(report_of(crash_with_bad_return_address).find(R"(signal="SIGSEGV")") != std::string::npos);
+  CHECK(report_of(crash_with_bad_return_address).contains(R"(signal="SIGSEGV")"));
 }
 
 }  // namespace

@@ -59,7 +59,7 @@ TEST_CASE("a body that does not fit the budget waits and is then served") {
     server.finish_holder();
     const std::string responses = waiter.read_until("/next");
     CHECK(starts_with_status(responses, 200));
-    CHECK(responses.find(body) != std::string::npos);
+    CHECK(responses.contains(body));
     CHECK(server.budget.used() == 0);
   }
 }

@@ -90,7 +90,7 @@ TEST_CASE("a node of another CA is rejected, and optional TLS does not fall back
   Member two(loop, 2, ca.material(ca.node("n2")), Mode::optional);
   const Result<Message> reply = one.introduce(two);
   REQUIRE_FALSE(reply.has_value());
-  CHECK(reply.error().message.find("was rejected") != std::string::npos);
+  CHECK(reply.error().message.contains("was rejected"));
   CHECK_FALSE(one.call(two).has_value());
   CHECK(one.tls.failures() > 0);
   CHECK(two.tls.plain_connections() == 0);

@@ -48,9 +48,7 @@ std::string rejection(TlsUse use, const TlsMaterial& material) {
   return context ? "accepted" : context.error().message;
 }
 
-bool mentions(const std::string& text, std::string_view part) {
-  return text.find(part) != std::string::npos;
-}
+bool mentions(const std::string& text, std::string_view part) { return text.contains(part); }
 
 TEST_CASE("keys are updated in both directions while a record is half received") {
   const TestCa ca;
@@ -161,7 +159,7 @@ TEST_CASE("two nodes learn each other's keys and exchange data in pieces of any 
   const std::string text = std::string(40'000, 'x') + "end";
   for (const std::size_t step : {7, 5000, 100'000}) {
     pair.client.write(text);
-    CHECK(pair.client.output().find("xxxxxxxx") == std::string_view::npos);
+    CHECK(!pair.client.output().contains("xxxxxxxx"));
     CHECK(deliver(pair.client, pair.server, step) == text);
     CHECK_FALSE(pair.server.has_input());
   }

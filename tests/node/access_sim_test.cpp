@@ -39,7 +39,7 @@ struct Received {
   std::string body;
 
   json document() const { return json::parse(body); }
-  bool undecided() const { return status == 0 || body.find("auth_unavailable") != body.npos; }
+  bool undecided() const { return status == 0 || body.contains("auth_unavailable"); }
   bool served() const { return !undecided() && status != 401 && status != 403; }
 };
 
@@ -166,7 +166,7 @@ TEST_CASE("a node that is behind a token decides on a body only once it has caug
   };
   const auto cut_off = put(token);
   c.world.scheduler().run_for(3s);
-  CHECK(cut_off->value().body.find("auth_unavailable") != std::string::npos);
+  CHECK(cut_off->value().body.contains("auth_unavailable"));
 
   // Requests keep arriving, so that some are waiting at the moment when the node catches up.
   c.world.network().heal();
@@ -178,7 +178,7 @@ TEST_CASE("a node that is behind a token decides on a body only once it has caug
   }
   c.world.scheduler().run_for(6s);
   CHECK(early.back()->value().status / 100 == 2);
-  CHECK(c.get(n3, token, "a").body.find(value) != std::string::npos);
+  CHECK(c.get(n3, token, "a").body.contains(value));
   std::string foreign = token + "000";  // another id, and an epoch that is far ahead
   foreign[5] = foreign[5] == '0' ? '1' : '0';
   const auto unknown = put(foreign);
@@ -209,7 +209,7 @@ TEST_CASE("a staleness bound stops a node that is cut off, except for its metric
   CHECK(c.as_admin(n3, HttpMethod::get, "/readyz").status == 503);
   c.world.scheduler().run_for(1s);  // the gauge is as of the loop's last timer tick
   const std::string metrics = c.as_admin(n3, HttpMethod::get, "/metrics").body;
-  CHECK(metrics.find("\nouro_auth_grants_current 0") != metrics.npos);
+  CHECK(metrics.contains("\nouro_auth_grants_current 0"));
   c.world.network().heal();
   c.world.scheduler().run_for(10s);
   CHECK(c.get(n3, token, "a").served());
@@ -301,7 +301,7 @@ TEST_CASE("a forged cursor or context reaches no key outside the grant") {
     const std::string query = (reverse ? "reverse=1&cursor=" : "cursor=") + cursor;
     const Received page = c.send(n2, {HttpMethod::get, "/v1/kv/b?start=m&end=n&" + query, token});
     CHECK(page.document().at("items").size() == 2);
-    CHECK(page.body.find("secret") == page.body.npos);
+    CHECK(!page.body.contains("secret"));
   }
   // Claims the first thousand writes of every node, past and future, in the arc of the key.
   kv::DotSet everything;

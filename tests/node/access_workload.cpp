@@ -20,8 +20,8 @@ std::string enclosed_text(const std::string& text, const std::string& opening, c
 /// 401, 403, 200 for a request that was let through, or 0.
 unsigned access_decision(const consistency::RestResponse& response) {
   if (response.status == 401 || response.status == 403) return response.status;
-  const bool refused = response.body.find("auth_unavailable") != std::string::npos ||
-                       response.body.find("overloaded") != std::string::npos;
+  const bool refused =
+      response.body.contains("auth_unavailable") || response.body.contains("overloaded");
   return response.status == 0 || refused ? 0 : 200;
 }
 
@@ -119,7 +119,7 @@ std::set<NodeId> AccessWorkload::applied_on(NodeId at, const consistency::RestRe
   const std::string pending = enclosed_text(response.body, R"("pending":[)", ']');
   const std::shared_ptr<const cluster::State> state = cluster_.state(at);
   for (const auto& [id, member] : state->members)
-    if (!member.lost && pending.find('"' + member.name + '"') == std::string::npos)
+    if (!member.lost && !pending.contains('"' + member.name + '"'))
       machines.insert(static_cast<NodeId>(std::stoul(member.host.substr(1))));
   return machines;
 }

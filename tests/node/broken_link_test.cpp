@@ -160,8 +160,7 @@ TEST_CASE("the overview of every node names a broken link once, until it heals",
     REQUIRE(overview["advice"].size() == 1);
     CHECK(overview["advice"][0]["code"] == "link_broken");
   }
-  CHECK(linked.get(n1, "/metrics").body.view().find("\nouro_peers_relayed 1\n") !=
-        std::string_view::npos);
+  CHECK(linked.get(n1, "/metrics").body.view().contains("\nouro_peers_relayed 1\n"));
   linked.cluster.network().heal();
   linked.pass(5s);
   CHECK(linked.overview(n2)["broken_links"].empty());
@@ -189,8 +188,7 @@ TEST_CASE("the quorum probe fails only on a node that is cut off", "[links]") {
   CHECK(probe.status == 503);
   CHECK(json::parse(probe.body.view())["reasons"][0] ==
         "the node reaches only 1 of the 3 members that hold data");
-  CHECK(linked.get(n1, "/readyz?quorum&verbose").body.view().find("[-]quorum") !=
-        std::string_view::npos);
+  CHECK(linked.get(n1, "/readyz?quorum&verbose").body.view().contains("[-]quorum"));
   CHECK(linked.get(n1, "/readyz").status == 200);
   CHECK(linked.get(n2, "/readyz?quorum").status == 200);
   linked.cluster.network().heal();
@@ -239,7 +237,7 @@ TEST_CASE("a node that accepts no connections says so, and leaves service once i
   for (const NodeId other : {n2, n3}) linked.cluster.network().filter(other, n1, 1h);
   linked.pass(16s);
   const auto names_fault = [&](NodeId at) {
-    return linked.overview(at)["advice"].dump().find("peer_port_blocked") != std::string::npos;
+    return linked.overview(at)["advice"].dump().contains("peer_port_blocked");
   };
   CHECK(names_fault(n1));
   CHECK(linked.get(n1, "/readyz").status == 200);

@@ -169,7 +169,7 @@ class LocalFaults {
     cluster_.kill(victim.node);
     for (const std::string& path : victim.files("/data0/strong", ".sst")) {
       const std::string bytes = victim.disk().bytes(path);
-      if (bytes.find("\4rows") == std::string::npos) continue;
+      if (!bytes.contains("\4rows")) continue;
       victim.disk().flip(path, bytes.size() - 1);
       log_.count("a footer is corrupt");
     }

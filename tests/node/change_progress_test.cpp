@@ -111,7 +111,7 @@ TEST_CASE("an abort ends although the full disk of the new node keeps it from le
   const auto incoming = sim::run(nodes.scheduler(), nodes.machine(joiner).world().life(),
                                  nodes.node(joiner).administration().incoming(), 5s);
   REQUIRE(incoming);
-  for (const auto& arc : *incoming) CHECK(arc.problem.find("cluster lost") == std::string::npos);
+  for (const auto& arc : *incoming) CHECK(!arc.problem.contains("cluster lost"));
   CHECK(nodes.wait(600s, [&] { return !nodes.state(founder)->change; }));
   CHECK(nodes.state(joiner)->epoch < nodes.state(founder)->epoch);
 }

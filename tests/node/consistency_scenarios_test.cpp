@@ -154,7 +154,7 @@ TEST_CASE("a lock without fencing loses updates when its holder stalls", "[S-61]
   stage.transport.complete(stage.campaign.run(1min));
   stage.transport.complete(stage.campaign.verify());
   CHECK(std::ranges::any_of(stage.campaign.violations(), [](const std::string& violation) {
-    return violation.find("lost update") != std::string::npos;
+    return violation.contains("lost update");
   }));
 }
 

@@ -174,8 +174,8 @@ class Conversions {
       if (retries) request.fields.emplace_back("Ouro-Retry", "1");
       const RestResponse response = co_await transport_.send(random_.next(), std::move(request));
       if (response.status / 100 == 2) acknowledged_.insert(key);
-      if (response.body.find("being converted") != std::string::npos) ++locked_;
-      if (response.body.find("was converted") != std::string::npos) ++fenced_;
+      if (response.body.contains("being converted")) ++locked_;
+      if (response.body.contains("was converted")) ++fenced_;
       co_await transport_.delay(std::chrono::milliseconds(random_.below(200)));
     }
   }
@@ -189,7 +189,7 @@ class Conversions {
 
   Result<client::Answer> send_for_command(RestRequest request) {
     const bool is_step = request.target.starts_with("/v1/backup/conversions/") &&
-                         request.target.find("remember") == std::string::npos;
+                         !request.target.contains("remember");
     dead_ = dead_ || (steps_left_ == 0 && (is_step || random_.one_in(8)));
     if (dead_) return backup::interruption();
     request.timeout = 70s;

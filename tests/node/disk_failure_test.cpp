@@ -91,7 +91,7 @@ TEST_CASE("the exit waits until the others have been healthy for a while", "[res
   const Instant start;
   RestartPolicy policy(start, false);
   CHECK_FALSE(policy.look("", true, start).exit);
-  CHECK(policy.look("bucket b", true, start + 9s).remedy.find("bucket b") != std::string::npos);
+  CHECK(policy.look("bucket b", true, start + 9s).remedy.contains("bucket b"));
   CHECK_FALSE(policy.look("", true, start + 10s).exit);
   CHECK_FALSE(policy.look("", true, start + 19s).exit);
   CHECK(policy.look("", true, start + 20s).exit);

@@ -64,7 +64,7 @@ struct DiskProbe {
   }
 
   bool says(std::string_view target, std::string_view text) const {
-    return ask(target).body.view().find(text) != std::string_view::npos;
+    return ask(target).body.view().contains(text);
   }
 
   /// The first sample whose line begins with `name`.

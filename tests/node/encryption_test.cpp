@@ -156,7 +156,7 @@ TEST_CASE("a member with a wrong or missing key does not start, and repairs noth
     } catch (const std::runtime_error& thrown) {
       error = thrown.what();
     }
-    CHECK(error.find("encrypted with master key " + id_of_key("a")) != std::string::npos);
+    CHECK(error.contains("encrypted with master key " + id_of_key("a")));
     t.cluster.kill(n1);
   }
   CHECK(t.first.disk().changes() == changes);

@@ -258,7 +258,7 @@ class PartitionRun {
     const std::string body = R"({"ops":[{"bucket":")" + kind_of(key).name + R"(","key":")" +
                              histories_[key].key + "\"," + fields + "}]}";
     const std::string result = ring_.rest(at, "POST", "/v1/batch", body).body;
-    const auto has = [&result](const char* text) { return result.find(text) != result.npos; };
+    const auto has = [&result](const char* text) { return result.contains(text); };
     REQUIRE_FALSE(has(R"("status":400)"));
     attempt.ended = ring_.now();
     attempt.warned = has("may_return");

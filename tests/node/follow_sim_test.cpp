@@ -249,7 +249,7 @@ class FollowedRun {
     RestRequest request("DELETE", "/v1/buckets/" + target);
     request.timeout = 70s;
     const RestResponse response = co_await transport_.send(0, std::move(request));
-    warned_ = response.warnings.find("follower") != std::string::npos;
+    warned_ = response.warnings.contains("follower");
     CAPTURE(response.body);
     CHECK(response.status == 204);
   }

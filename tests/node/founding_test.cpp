@@ -45,7 +45,7 @@ bool forms(SimCluster& cluster, std::size_t count) {
 bool stops_with(SimCluster& cluster, NodeId machine, const std::string& words) {
   cluster.wait(20s, [&] { return cluster.failure(machine).has_value(); });
   const Error error = cluster.failure(machine).value_or(Error{ErrorCode::io, "it runs"});
-  if (error.message.find(words) == std::string::npos) FAIL(error.message);
+  if (!error.message.contains(words)) FAIL(error.message);
   const bool served = cluster.ready(machine);
   cluster.kill(machine);
   return !served;

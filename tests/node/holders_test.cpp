@@ -259,7 +259,7 @@ TEST_CASE("a former generation drains in the arcs that a dead member does not ho
       if (view->is_holder(dead, arc, 3) != held || replica == dead) continue;
       bool sent = false;
       s.world.network().set_tap([&](NodeId, NodeId, PeerLane, std::string_view frame) {
-        sent = sent || frame.find(key) != std::string_view::npos;
+        sent = sent || frame.contains(key);
       });
       CHECK(s.put(replica, key, "v"));
       s.world.network().set_tap({});
@@ -272,7 +272,7 @@ TEST_CASE("a former generation drains in the arcs that a dead member does not ho
   for (const NodeId at : s.world.serving()) {
     const std::string workers = s.rest(at, "GET", "/v1/workers").body;
     CAPTURE(workers);
-    CHECK(workers.find(reason) != std::string::npos);
+    CHECK(workers.contains(reason));
   }
 }
 

@@ -114,11 +114,9 @@ TEST_CASE("a scan fails while two replicas lack their hints, and is complete onc
   world.start(n5);
   const HttpResponse failed = world.get(n4, "/v1/kv/b");
   CHECK(failed.status == 503);
-  CHECK(failed.body.view().find("hints for n4, n5") != std::string_view::npos);
-  CHECK(world.get(n4, "/v1/kv/b?partial=1").body.view().find(R"("partial":true)") !=
-        std::string_view::npos);
-  CHECK(world.get(n4, "/v1/buckets/b/size").body.view().find(R"("partial":true)") !=
-        std::string_view::npos);
+  CHECK(failed.body.view().contains("hints for n4, n5"));
+  CHECK(world.get(n4, "/v1/kv/b?partial=1").body.view().contains(R"("partial":true)"));
+  CHECK(world.get(n4, "/v1/buckets/b/size").body.view().contains(R"("partial":true)"));
   CHECK(world.get(n4, "/v1/kv/unaffected").status == 200);
   world.deliver(n4);
   kv::List list;

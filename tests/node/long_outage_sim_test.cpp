@@ -274,9 +274,8 @@ TEST_CASE("a long outage exceeds the bound on hints if they are not merged") {
   for (const std::uint64_t seed : {1U, 2U}) {
     const OutageResult result = simulate_outage(seed, {.level = Level::unmerged});
     CAPTURE(seed, result.wrong, result.story);
-    CHECK(std::ranges::any_of(result.wrong, [](const std::string& line) {
-      return line.find(hints_are_small) != std::string::npos;
-    }));
+    CHECK(std::ranges::any_of(
+        result.wrong, [](const std::string& line) { return line.contains(hints_are_small); }));
   }
 }
 

@@ -185,7 +185,7 @@ TEST_CASE("a page that is late on a replica that it needs is requested once", "[
     list.prefix = prefix;
     unsigned requests = 0;
     world.cluster.network().set_tap([&](NodeId, NodeId to, PeerLane, std::string_view bytes) {
-      requests += to == late && bytes.find("needle") != std::string_view::npos ? 1 : 0;
+      requests += to == late && bytes.contains("needle") ? 1 : 0;
     });
     const Instant began = world.cluster.scheduler().now();
     world.cluster.machine(late).lane_timing().stalled_until = began + 3s;

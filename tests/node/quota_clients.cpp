@@ -42,7 +42,7 @@ std::string quota_target(std::size_t key) {
 }
 
 bool is_quota_error(const consistency::RestResponse& response) {
-  return response.status == 409 && response.body.find("quota_exceeded") != std::string::npos;
+  return response.status == 409 && response.body.contains("quota_exceeded");
 }
 
 }  // namespace

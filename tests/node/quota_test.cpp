@@ -51,9 +51,7 @@ struct Limited {
   unsigned put(const std::string& name, std::size_t bytes) {
     return status({"PUT", "/v1/kv/" + name, std::string(bytes, 'x')});
   }
-  bool advises(const std::string& code) {
-    return ask({"GET", "/v1/overview"}).body.find(code) != std::string::npos;
-  }
+  bool advises(const std::string& code) { return ask({"GET", "/v1/overview"}).body.contains(code); }
   void pass(Duration time = 10s) { world.scheduler().run_for(time); }
 
   SimCluster world{1};

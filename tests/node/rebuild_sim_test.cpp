@@ -24,7 +24,7 @@ constexpr std::array rebuilt_buckets{"plain", "ledger"};
 constexpr std::size_t keys_per_prefix = 4;
 
 bool mentions(const RestResponse& response, std::string_view text) {
-  return response.body.find(text) != std::string::npos;
+  return response.body.contains(text);
 }
 
 /// The buckets have the keys a/0, a/1, ... and b/0, b/1, ..., and the heartbeats of a client.

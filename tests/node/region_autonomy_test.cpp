@@ -27,9 +27,7 @@ void set_default_regions(RegionStage& s, const std::string& layout) {
   must(s, eu1, "PUT", "/v1/buckets", R"({"defaults":{"regions":")" + layout + "\"}}");
 }
 
-bool has(const std::string& text, const std::string& part) {
-  return text.find(part) != std::string::npos;
-}
+bool has(const std::string& text, const std::string& part) { return text.contains(part); }
 
 TEST_CASE("one change of the defaults moves all buckets that follow them, and no other",
           "[regions][r-defaults]") {

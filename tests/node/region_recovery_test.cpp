@@ -79,7 +79,7 @@ struct NodeKeys {
 /// Whether `ouro doctor` reports `code`. Takes a second.
 bool advises(RegionStage& s, NodeId at, const std::string& code) {
   s.pass(1s);
-  return s.rest(at, "GET", "/v1/overview").body.find('"' + code + '"') != std::string::npos;
+  return s.rest(at, "GET", "/v1/overview").body.contains('"' + code + '"');
 }
 
 void lose_region(RegionStage& s, NodeId at, const std::string& region) {

@@ -297,7 +297,7 @@ TEST_CASE("the sync of a region names its node that is down", "[regions][r-repai
   s.world.kill(NodeId{4});
   const auto response = s.rest(eu1, "POST", "/v1/hints/sync", body);
   CHECK(response.status == 504);
-  CHECK(response.body.find("n4") != std::string::npos);
+  CHECK(response.body.contains("n4"));
 }
 
 TEST_CASE("a refilled replica does not count for global reads before it has heard other regions",

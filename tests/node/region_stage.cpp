@@ -289,7 +289,7 @@ void RegionStage::count_crossings(std::string text) {
   crossings.clear();
   world.network().set_tap(
       [this, text = std::move(text)](NodeId from, NodeId to, PeerLane, std::string_view frame) {
-        if (world.region_of(from) != world.region_of(to) && frame.find(text) != frame.npos)
+        if (world.region_of(from) != world.region_of(to) && frame.contains(text))
           ++crossings[world.region_of(from) + " to " + world.region_of(to)];
       });
 }

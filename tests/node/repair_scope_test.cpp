@@ -51,7 +51,7 @@ struct WithCache : Nodes {
     stop_flushed();
     std::string newest;
     for (const std::string& path : first.files(DiskProbe::data, ".sst"))
-      if (first.disk().bytes(path).find(table) != std::string::npos) newest = path;
+      if (first.disk().bytes(path).contains(table)) newest = path;
     REQUIRE_FALSE(newest.empty());
     return newest;
   }

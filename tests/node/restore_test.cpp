@@ -67,7 +67,7 @@ struct Bench {
     return machine;
   }
   bool advises(NodeId at, std::string_view text) {
-    return faults.http_get(at, "/v1/overview").body.view().find(text) != std::string_view::npos;
+    return faults.http_get(at, "/v1/overview").body.view().contains(text);
   }
 
   SimCluster cluster;
@@ -157,7 +157,7 @@ TEST_CASE("a directory of an earlier run is rejected although its boot number is
   bench.cluster.scheduler().run_for(5s);
   bench.cluster.start(n3);
   REQUIRE(bench.cluster.wait(30s, [&] { return bench.cluster.failure(n3).has_value(); }));
-  CHECK(bench.cluster.failure(n3)->message.find("--from-backup") != std::string::npos);
+  CHECK(bench.cluster.failure(n3)->message.contains("--from-backup"));
 }
 
 // Between the two boots lie millions that never were, and all are closed.
@@ -209,7 +209,7 @@ TEST_CASE("declaring a joiner lost rolls its join back") {
   CHECK(bench.cluster.wait(20s, [&] { return bench.advises(n1, "change_waits"); }));
   const auto lost = bench.cluster.carry_out(n1, cluster::ForgetLost{{joiner}, false}, 10s);
   REQUIRE(lost);
-  CHECK(lost->what.find("rolled back") != std::string::npos);
+  CHECK(lost->what.contains("rolled back"));
   REQUIRE(bench.cluster.wait(60s, [&] { return !bench.cluster.state(n1)->change; }));
   CHECK(bench.cluster.state(n1)->table.owners == owners);
   CHECK(bench.advises(n1, "ouro cluster unstage"));

@@ -130,11 +130,11 @@ TEST_CASE("a node whose cache cannot hold what lookups need advises enough memor
   const auto low = memory_condition(indexes, 512 * mebibyte, true);
   REQUIRE(low);
   CHECK(low->fault.code == "memory_low");
-  CHECK(low->fault.text.find("memory_mib = 2048") != std::string::npos);
-  CHECK(low->fault.text.find("feature level") == std::string::npos);
+  CHECK(low->fault.text.contains("memory_mib = 2048"));
+  CHECK(!low->fault.text.contains("feature level"));
   const auto unpartitioned = memory_condition(indexes, 512 * mebibyte, false);
   REQUIRE(unpartitioned);
-  CHECK(unpartitioned->fault.text.find("raise the feature level") != std::string::npos);
+  CHECK(unpartitioned->fault.text.contains("raise the feature level"));
 }
 
 }  // namespace

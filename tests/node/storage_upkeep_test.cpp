@@ -248,7 +248,7 @@ TEST_CASE("the only replica keeps a corrupt file, serves the rest and names the 
   t.start(n1);
   t.first.start_scrub();
   t.pass(5s);
-  CHECK(t.get(n1, "7", 1).find("copy is corrupt") != std::string::npos);
+  CHECK(t.get(n1, "7", 1).contains("copy is corrupt"));
   CHECK(t.first.says("/v1/kv/b?order=token&values=1", "copy is corrupt"));
   CHECK(t.first.ask("/v1/kv/b?order=token").status == 200);
   REQUIRE(t.first.compact_all());
@@ -319,7 +319,7 @@ TEST_CASE("a value that is corrupt on all replicas fails until it is replaced", 
   t.pass(5s);
   REQUIRE(t.wrong(n1, 1) == 2);
   t.pass(20s);
-  CHECK(t.get(n1, "7", 1).find("copy is corrupt") != std::string::npos);
+  CHECK(t.get(n1, "7", 1).contains("copy is corrupt"));
   CHECK(t.first.says("/readyz", "overwrite or delete the keys of bucket b"));
   REQUIRE(t.put("7"));
   t.remove("8");
@@ -333,7 +333,7 @@ TEST_CASE("corruption that a read found is reported again after a restart", "[up
   t.stop_flushed();
   t.corrupt_value("7");
   t.start(n1);
-  REQUIRE(t.get(n1, "7", 1).find("copy is corrupt") != std::string::npos);
+  REQUIRE(t.get(n1, "7", 1).contains("copy is corrupt"));
   t.pass(70s);
   CHECK_FALSE(t.first.says("/v1/scrub", R"("findings":1)"));
   t.cluster.kill(n1);
@@ -381,7 +381,7 @@ TEST_CASE("a corrupt log is repaired at start, but only if there are other repli
       } catch (const std::runtime_error& error) {
         refusal = error.what();
       }
-      CHECK(refusal.find("ouro engine repair /data0/data") != std::string::npos);
+      CHECK(refusal.contains("ouro engine repair /data0/data"));
       CHECK_FALSE(t.first.disk().exists("/data0/data/lost"));
       continue;
     }
@@ -404,7 +404,7 @@ TEST_CASE("a repaired replica keeps no value that its own last writes replaced",
   t.pass(1s);
   t.stop_flushed();
   for (const std::string& path : t.first.files(DiskProbe::data, ""))
-    if (path.find("/manifest-") != std::string::npos) t.first.disk().flip(path, 20);
+    if (path.contains("/manifest-")) t.first.disk().flip(path, 20);
   t.start(n1);
   REQUIRE(t.first.disk().exists("/data0/data/lost"));
   // Its hints must reach the others only after it has fetched the old values from them.

@@ -55,7 +55,7 @@ class StrongPhaseRun {
 
   Request request(const char* method, const std::string& area, const std::string& rest,
                   std::string body = "") const {
-    const char* const separator = rest.find('?') == std::string::npos ? "?" : "&";
+    const char* const separator = !rest.contains('?') ? "?" : "&";
     return {method, "/v1/" + area + "/" + parts_.bucket + rest + separator + "timeout=1500",
             std::move(body)};
   }

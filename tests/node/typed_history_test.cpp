@@ -184,7 +184,7 @@ TEST_CASE("a set's history rejects a lost and a revived member") {
 TEST_CASE("a typed history prints the key's writes with a violation") {
   const auto history = history_of(Type::counter, {adds(0, {during(1, 2)})});
   const std::string text = violations(history, final_sum(""));
-  CHECK(text.find("#0 +1 [through 0, 1000 ms to 2000 ms, majority]") != std::string::npos);
+  CHECK(text.contains("#0 +1 [through 0, 1000 ms to 2000 ms, majority]"));
 }
 
 Write renews(Parts parts, bool permanent, Attempts attempts) {

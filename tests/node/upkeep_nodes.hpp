@@ -84,7 +84,7 @@ struct Nodes {
   void corrupt_table(const std::string& name) {
     int files = 0;
     for (const std::string& path : first.files(DiskProbe::data, ".sst"))
-      if (first.disk().bytes(path).find(name) != std::string::npos) {
+      if (first.disk().bytes(path).contains(name)) {
         first.disk().flip(path, 80);
         ++files;
       }

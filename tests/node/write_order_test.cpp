@@ -409,7 +409,7 @@ TEST_CASE("keeping the TTL is rejected below feature level 3", "[keep]") {
   const kv::Outcome<kv::Written> outcome = t.put_keeping(n1);
   REQUIRE(outcome.has_error());
   CHECK(outcome.error().code == kv::FailureCode::invalid_argument);
-  CHECK(outcome.error().detail.find("feature level 3") != std::string::npos);
+  CHECK(outcome.error().detail.contains("feature level 3"));
 }
 
 }  // namespace

@@ -69,7 +69,7 @@ TEST_CASE("without eager commits an entry costs one append and one write on each
 TEST_CASE("the size of a command and the name in errors are options") {
   Pair pair;
   CHECK(pair.leader.propose(SharedBytes(std::string(command_size_max + 1, 'x'))).has_value());
-  CHECK(pair.follower.propose({}).error().message.find("the shard") != std::string::npos);
+  CHECK(pair.follower.propose({}).error().message.contains("the shard"));
 }
 
 TEST_CASE("campaign_now gives a leader a new term, and does not let a follower depose one") {

@@ -27,7 +27,7 @@ void add_write_variants(const Config& config, const State& state, WriteRequest r
 }
 
 void add_writes(const Config& config, const State& state, Actions& actions) {
-  for (Byte key = 0; key < config.bounds.keys; ++key)
+  for (Byte key = 0; key < static_cast<Byte>(config.bounds.keys); ++key)
     for (const bool is_delete : {false, true})
       for (const bool with_context : {false, true})
         add_write_variants(config, state,
@@ -42,7 +42,7 @@ void add_for_unsynced(const State& state, ActionKind kind, Actions& actions) {
 }
 
 void add_reads(const Config& config, const State& state, Actions& actions) {
-  for (Byte key = 0; key < config.bounds.keys; ++key)
+  for (Byte key = 0; key < static_cast<Byte>(config.bounds.keys); ++key)
     for (const Byte first : state.owners())
       for (const Byte second : state.owners())
         if (first < second) actions.push_back({ActionKind::read, first, second, key});
@@ -62,7 +62,7 @@ void add_pulls(const Config& config, const State& state, Actions& actions) {
 void add_collections(const Config& config, State& state, Actions& actions) {
   const Protocol protocol(config, state);
   for (const Byte node : state.owners())
-    for (Byte key = 0; key < config.bounds.keys; ++key)
+    for (Byte key = 0; key < static_cast<Byte>(config.bounds.keys); ++key)
       if (protocol.can_collect(node, key)) actions.push_back({ActionKind::collect, node, 0, key});
   if (config.deletes == Deletes::tombstones_until_no_frames && state.frame_count > 0)
     actions.push_back({ActionKind::drain_network});

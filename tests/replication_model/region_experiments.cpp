@@ -21,8 +21,8 @@ bool run(const Experiment& experiment, Effort effort, bool traced) {
   constexpr Effort counterexample{.walks = 100'000};
   const bool must_fail = !experiment.expected.empty();
   const Outcome outcome = experiment.run(must_fail ? counterexample : effort);
-  const bool expected = must_fail ? outcome.violation.find(experiment.expected) != std::string::npos
-                                  : outcome.violation.empty();
+  const bool expected =
+      must_fail ? outcome.violation.contains(experiment.expected) : outcome.violation.empty();
   std::cout << (expected ? "ok     " : "FAILED ") << experiment.name << ": "
             << (outcome.violation.empty() ? "no violation" : outcome.violation) << " ("
             << outcome.explored << ' ' << outcome.unit << ")\n";

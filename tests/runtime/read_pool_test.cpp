@@ -36,6 +36,7 @@ class HandLane final : public Lane {
 struct Pool {
   explicit Pool(std::size_t count) {
     std::vector<std::unique_ptr<Lane>> owned;
+    owned.reserve(count);
     for (std::size_t i = 0; i < count; ++i) owned.push_back(std::make_unique<HandLane>(lanes));
     pool = std::make_unique<ReadPool>(std::move(owned), clock);
   }

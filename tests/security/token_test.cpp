@@ -41,7 +41,7 @@ TEST_CASE("a token that a cluster issued is no admin token, and the error does n
   CHECK(check_admin_token(stem).has_value());
   const Status issued = check_admin_token(issued_token(stem, 9));
   REQUIRE(issued.has_error());
-  CHECK(issued.error().message.find(stem.substr(22)) == std::string::npos);
+  CHECK(!issued.error().message.contains(stem.substr(22)));
   CHECK(check_admin_token("password").has_error());
 }
 
@@ -49,7 +49,7 @@ TEST_CASE("the digest of an admin token enrolls the same token, and is no token 
   SeededRandom random(4);
   const std::string token = generate_token(random);
   const std::string text = token_digest_text(token);
-  CHECK(text.find(token.substr(22)) == std::string::npos);
+  CHECK(!text.contains(token.substr(22)));
   CHECK_FALSE(parse_token(text).has_value());
   for (const std::string& form : {token, text}) {
     const TokenDigest parsed = parse_admin_token(form).value();

@@ -53,7 +53,7 @@ TEST_CASE("a stalled reader blocks no writer, and every line is either written o
     CHECK(output.flush(flush_limit));
     CHECK(output.dropped() > 0);
     CHECK(static_cast<std::uint64_t>(std::ranges::count(text, '!')) + output.dropped() == lines);
-    CHECK(text.find("dropped\n") != std::string::npos);
+    CHECK(text.contains("dropped\n"));
   }
 }
 

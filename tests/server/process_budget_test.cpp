@@ -80,7 +80,7 @@ TEST_CASE("equal client and peer ports are rejected") {
        {std::string("http_port = 7170\n"), members + "peer_port = 7070\n"}) {
     const Result<Config> config = settle_config({}, file);
     REQUIRE_FALSE(config);
-    CHECK(config.error().message.find("http_port and peer_port") != std::string::npos);
+    CHECK(config.error().message.contains("http_port and peer_port"));
   }
 }
 

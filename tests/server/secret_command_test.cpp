@@ -20,14 +20,14 @@ TEST_CASE("a failed key command is reported without its arguments or output", "[
   const auto failure = [](const char* command, std::chrono::milliseconds timeout = 60s) {
     const Result<std::string> output = run_secret_command(command, timeout, 100);
     REQUIRE_FALSE(output);
-    CHECK(output.error().message.find("s3cret") == std::string::npos);
+    CHECK(!output.error().message.contains("s3cret"));
     return output.error().message;
   };
-  CHECK(failure("sh -c 'echo s3cret; exit 3'").find("exited with code 3") != std::string::npos);
-  CHECK(failure("yes s3cret").find("more than 100 bytes") != std::string::npos);
-  CHECK(failure("sh -c 'sleep 600' s3cret", 20ms).find("within 20 ms") != std::string::npos);
-  CHECK(failure("/no/such/program s3cret").find("cannot be started") != std::string::npos);
-  CHECK(failure("TOKEN=s3cret get-key").find("[hidden]") != std::string::npos);
+  CHECK(failure("sh -c 'echo s3cret; exit 3'").contains("exited with code 3"));
+  CHECK(failure("yes s3cret").contains("more than 100 bytes"));
+  CHECK(failure("sh -c 'sleep 600' s3cret", 20ms).contains("within 20 ms"));
+  CHECK(failure("/no/such/program s3cret").contains("cannot be started"));
+  CHECK(failure("TOKEN=s3cret get-key").contains("[hidden]"));
 }
 
 }  // namespace ouro::server::secret_command_test

@@ -58,8 +58,7 @@ struct Shard {
     for (const std::string& path : probe.files("/data0/strong", in_block ? ".sst" : ".val")) {
       const std::string bytes = probe.disk().bytes(path);
       const std::size_t at = bytes.find(model.at(key).substr(100, 16));
-      if (at == std::string::npos || (in_block && bytes.find("rows") == std::string::npos))
-        continue;
+      if (at == std::string::npos || (in_block && !bytes.contains("rows"))) continue;
       probe.disk().flip(path, in_footer ? bytes.size() - 1 : at);
       ++flipped;
     }

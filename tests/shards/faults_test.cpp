@@ -210,8 +210,7 @@ TEST_CASE("a log that was shortened after a shutdown loses no write", "[shortene
     scene.start_all();
     REQUIRE(scene.cluster.settle());
     CHECK(scene.cluster.get("late") == "value 19");
-    CHECK(advice_of(scene.cluster, scene.holder, "corruption_found").dump().find(database) !=
-          std::string::npos);
+    CHECK(advice_of(scene.cluster, scene.holder, "corruption_found").dump().contains(database));
   }
 }
 
@@ -239,7 +238,7 @@ TEST_CASE("the only replica names the recovery if its log was shortened", "[shor
   cluster.sim.scheduler().run_for(5s);
   CHECK(cluster.execute(NodeId(1), {Operation::Kind::get, "row19"}).has_error());
   const std::string advice = advice_of(cluster, NodeId(1), "shard_needs_recovery").dump();
-  CHECK(advice.find("ouro bucket recover s --accept-data-loss") != std::string::npos);
+  CHECK(advice.contains("ouro bucket recover s --accept-data-loss"));
   CHECK(must(cluster.recover()) == std::vector{0u});
   CHECK(cluster.get("row0") == "value");
 }
@@ -254,10 +253,9 @@ TEST_CASE("a replica that a leader contradicts after a crash is critical, and ca
   const std::string text = advice.dump();
   CAPTURE(text);
   CHECK(advice.at("severity") == "critical");
-  CHECK(text.find("n2 has stopped") != std::string::npos);
-  CHECK(text.find("the leader, n" + std::to_string(to_integer(cluster.leader()))) !=
-        std::string::npos);
-  CHECK(text.find("replace") == std::string::npos);
+  CHECK(text.contains("n2 has stopped"));
+  CHECK(text.contains("the leader, n" + std::to_string(to_integer(cluster.leader()))));
+  CHECK(!text.contains("replace"));
 
   // The remedy of docs/operating/shards.md.
   for (const NodeId machine : cluster.sim.nodes()) cluster.sim.shut_down(machine);
@@ -293,8 +291,7 @@ TEST_CASE("a corrupt footer is still reported when it has healed", "[footer]") {
   cluster.work(10s);
   REQUIRE(cluster.settle());
   REQUIRE(victim.metric(R"(corrupt_files{db="strong"})") == 0);
-  CHECK(advice_of(cluster, victim.node, "corruption_found").dump().find(directory + "/0") !=
-        std::string::npos);
+  CHECK(advice_of(cluster, victim.node, "corruption_found").dump().contains(directory + "/0"));
   cluster.sim.shut_down(victim.node);
   restart(cluster, victim.node);
   cluster.work(5s);

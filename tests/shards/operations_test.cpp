@@ -96,8 +96,7 @@ TEST_CASE("a restarted node is ready only once its replica can acknowledge write
   ShardCluster& cluster = scene.cluster;
   cluster.sim.start(scene.behind);
   CHECK_FALSE(becomes_ready(cluster, scene.behind, 15s));
-  CHECK(ask(cluster, scene.behind, "/readyz").body.view().find("shard 0 of bucket s") !=
-        std::string_view::npos);
+  CHECK(ask(cluster, scene.behind, "/readyz").body.view().contains("shard 0 of bucket s"));
   REQUIRE(becomes_ready(cluster, scene.behind, 40s));
   cluster.sim.kill(third(scene.leader, scene.behind));
   const Instant killed = cluster.sim.scheduler().now();
@@ -178,7 +177,7 @@ TEST_CASE("a sync of hints waits for the node's shard replicas") {
   json sync{{"target", name_of(scene.behind)}, {"timeout_ms", 5000}};
   const HttpResponse early = ask(cluster, scene.leader, "/v1/hints/sync", sync);
   CHECK(early.status == 504);
-  CHECK(early.body.view().find("shard 0 of bucket s") != std::string_view::npos);
+  CHECK(early.body.view().contains("shard 0 of bucket s"));
   sync["timeout_ms"] = 60000;
   CHECK(document(cluster, scene.leader, "/v1/hints/sync", sync)["synced"] == true);
   CHECK(cluster.shards().at(0).lagging.empty());
@@ -197,7 +196,7 @@ TEST_CASE("the status and the advice name a voter that is down or behind") {
   CHECK(shard()["state"] == "ok");
   const std::string advice = document(cluster, scene.leader, "/v1/overview")["advice"].dump();
   CAPTURE(advice);
-  CHECK(advice.find('"' + name + " is down or behind in shard 0") != std::string::npos);
+  CHECK(advice.contains('"' + name + " is down or behind in shard 0"));
   REQUIRE(cluster.settle());
   CHECK(shard()["lagging"].empty());
 }

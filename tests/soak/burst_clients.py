@@ -4,7 +4,6 @@ They need more CPU to decode their responses than the node needs to send them. A
 for one interpreter lock, and that wait would count as the node's latency."""
 import contextlib
 import multiprocessing
-import os
 
 from applications import Reports
 from harness import dynamodb, ouro
@@ -12,8 +11,6 @@ from harness import dynamodb, ouro
 VALUES = 16
 PROCESSES = multiprocessing.get_context("forkserver")  # the soak has threads, so it must not fork
 PROCESSES.set_forkserver_preload(["soak"])  # or each client would import it
-# The fork server of Python 3.11 does not inherit sys.path.
-os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [os.path.dirname(__file__), os.environ.get("PYTHONPATH")]))
 
 
 def value_reader(url, ca_file, token):

@@ -49,7 +49,7 @@ class MapRows final : public Rows {
     const auto found = rows.find(key);
     if (found == rows.end()) return std::optional<SharedBytes>();
     if (!faults_.corrupt.empty() && options.body.is_whole() &&
-        found->second.view().find(faults_.corrupt) != std::string_view::npos)
+        found->second.view().contains(faults_.corrupt))
       return Error{ErrorCode::corruption, "the fake value is corrupt"};
     return std::optional<SharedBytes>(found->second);
   }

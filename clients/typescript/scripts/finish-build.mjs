@@ -38,6 +38,8 @@ const options = {
   entryPoints: ['./src/node/undici.ts'],
   inject: ['./scripts/real-timers.mjs'],
   bundle: true,
+  // Leaves out undici's optional second parser, which acceptContinue() does not know.
+  define: { esbuildDetection: '"bundled"' },
   platform: 'node',
   banner: { js: `/*! undici ${require('undici/package.json').version}\n\n${license}*/` },
 };

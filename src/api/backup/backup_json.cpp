@@ -40,7 +40,7 @@ Json recorded_losses(const cluster::State& state) {
   for (const cluster::AuditEntry& entry : state.audit) {
     const std::string_view what = entry.what;
     // A long list of nodes leaves no room for the end of the sentence.
-    const bool is_accepted = what.find(", accepting loss of data") != std::string_view::npos ||
+    const bool is_accepted = what.contains(", accepting loss of data") ||
                              what.size() == cluster::StateLimits::what_bytes;
     if (is_accepted && (what.starts_with("declared lost:") || what.starts_with("region ")))
       losses.push_back(Json{{"time_us", entry.origin.wall_us}});

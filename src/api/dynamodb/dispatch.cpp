@@ -90,7 +90,7 @@ Expected<const NamedOperation*> find_operation(std::string_view target) {
                             ? "The header X-Amz-Target must name an operation of the DynamoDB API"
                             : "Unsupported operation " + std::string(target.substr(0, shown_max));
   for (const auto& [word, feature] : omitted_features) {
-    if (target.find(word) == std::string_view::npos) continue;
+    if (!target.contains(word)) continue;
     message.append(": Ouro does not have ").append(feature);
     break;
   }

@@ -42,9 +42,9 @@ std::string escape_controls(std::string_view text, std::string_view kept) {
     const std::string_view character = text.substr(0, size == 0 ? 1 : size);
     text.remove_prefix(character.size());
     const std::uint32_t point = code_point(character);
-    if (kept.find(character) != kept.npos)
+    if (kept.contains(character))
       out += character;
-    else if (named.find(character) != named.npos)
+    else if (named.contains(character))
       out.append(1, '\\').append(1, names[named.find(character)]);
     else if (point < 0x20 || size == 0)
       out += fmt::format("\\x{:02x}", point);

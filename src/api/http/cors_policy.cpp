@@ -17,8 +17,7 @@ constexpr std::size_t exposed_names_size_max = std::size_t{12} << 10;
 /// Whether `text` is not empty and has only lower-case letters, digits and `punctuation`.
 bool is_origin_part(std::string_view text, std::string_view punctuation) {
   return !text.empty() && std::ranges::all_of(text, [punctuation](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ||
-           punctuation.find(c) != std::string_view::npos;
+    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || punctuation.contains(c);
   });
 }
 

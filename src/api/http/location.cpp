@@ -10,11 +10,10 @@ namespace {
 bool is_path_prefix(std::string_view text) {
   constexpr std::size_t size_max = 256;
   constexpr std::string_view punctuation = "/-._~%";
-  return text.starts_with('/') && text.size() <= size_max &&
-         text.find("//") == std::string_view::npos &&
+  return text.starts_with('/') && text.size() <= size_max && !text.contains("//") &&
          std::ranges::all_of(text, [punctuation](char c) {
            return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                  punctuation.find(c) != std::string_view::npos;
+                  punctuation.contains(c);
          });
 }
 

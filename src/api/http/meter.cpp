@@ -43,7 +43,7 @@ const std::shared_ptr<Account>& Meter::bucket(std::string_view name) {
 
 void Meter::set_bucket(RequestAccounts& accounts, std::string_view encoded) {
   if (encoded.empty()) return accounts.bucket.reset();
-  if (encoded.find('%') == std::string_view::npos) {
+  if (!encoded.contains('%')) {
     accounts.bucket = bucket(encoded);
     return;
   }

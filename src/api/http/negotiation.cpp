@@ -67,7 +67,7 @@ bool asks_for_media(std::string_view accept, std::string_view type, std::string_
 }
 
 std::optional<std::string> media_range_warning(std::string_view content_type) {
-  if (next_item(content_type, ';').find('*') == std::string_view::npos) return std::nullopt;
+  if (!next_item(content_type, ';').contains('*')) return std::nullopt;
   return "the content type is a media range: send the value's own type, such as "
          "application/octet-stream, and check that the client sent the body unchanged";
 }

@@ -32,8 +32,7 @@ bool is_recorded(const Caller& caller) {
 std::string_view audit_outcome_of(const HttpResponse& response) {
   if (response.status < 400) return "ok";
   // A restore that fails may have written some of its keys, whatever its status.
-  const bool indeterminate =
-      response.body.view().find(R"("indeterminate":true)") != std::string_view::npos;
+  const bool indeterminate = response.body.view().contains(R"("indeterminate":true)");
   return indeterminate || response.status == 500 || response.status == 504 ? "unknown" : "failed";
 }
 

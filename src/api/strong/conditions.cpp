@@ -24,7 +24,7 @@ strong::EtagList parse_etags(std::string_view list) {
 
 Checked<strong::Fence> parse_fence(std::string_view text) {
   // NAME:TOKEN. A name may have colons, but no '='.
-  if (const std::size_t colon = text.rfind(':'); colon != text.npos && text.find('=') == text.npos)
+  if (const std::size_t colon = text.rfind(':'); colon != text.npos && !text.contains('='))
     if (const auto short_token = strong::parse_revision(text.substr(colon + 1)))
       return strong::Fence{std::string(text.substr(0, colon)), *short_token};
   std::optional<std::string_view> lock, token;

@@ -20,7 +20,7 @@ Status run_parallel(std::size_t count, unsigned workers, const ParallelTask& tas
   std::vector<std::thread> threads;
   try {
     while (threads.size() + 1 < std::min<std::size_t>(workers, count)) threads.emplace_back(work);
-  } catch (const std::system_error&) {
+  } catch (const std::system_error&) {  // NOLINT(bugprone-empty-catch)
     // At the limit on threads, those that have started do all the work.
   }
   work();

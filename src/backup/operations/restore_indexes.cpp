@@ -20,7 +20,7 @@ using NamedIndexes = std::map<std::string, std::string>;
 Result<NamedIndexes> indexes_by_name(const BucketInfo& bucket) {
   NamedIndexes indexes;
   if (bucket.indexes.empty()) return indexes;
-  const Error malformed{ErrorCode::corruption, "its index definitions are malformed"};
+  Error malformed{ErrorCode::corruption, "its index definitions are malformed"};
   const nlohmann::json list = nlohmann::json::parse(bucket.indexes, nullptr, false);
   if (!list.is_array()) return malformed;
   for (const nlohmann::json& index : list) {

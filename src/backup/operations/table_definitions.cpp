@@ -19,7 +19,7 @@ bool has_chunks(const BucketBackup& bucket) {
 Result<std::vector<SavedTable>> read_schema_record(Repository& repository,
                                                    const BucketBackup& bucket,
                                                    const MasterKey* key) {
-  const Error absent{ErrorCode::not_found, "it has no schema record"};
+  Error absent{ErrorCode::not_found, "it has no schema record"};
   if (!has_chunks(bucket)) return absent;
   const auto chain = repository.read_chain(bucket.segments.front().chunks.front(), key);
   if (!chain) return chain.error();

@@ -20,7 +20,7 @@ bool is_section_header(std::string_view line, std::string_view kind, std::string
 /// A comment starts with "#" or ";" after a blank.
 std::string_view without_ini_comment(std::string_view value) {
   for (std::size_t at = 1; at < value.size(); ++at)
-    if ((value[at] == '#' || value[at] == ';') && ini_blanks.find(value[at - 1]) != value.npos)
+    if ((value[at] == '#' || value[at] == ';') && ini_blanks.contains(value[at - 1]))
       return value.substr(0, at);
   return value;
 }

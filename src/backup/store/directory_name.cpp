@@ -44,7 +44,7 @@ Status check_directory_name(const DirectoryName& name) {
         std::string(problem) +
             ": write s3://BUCKET[/PREFIX] for S3, or start the name of a directory with ./"};
   };
-  if (text.empty() || text.find("://") != text.npos)
+  if (text.empty() || text.contains("://"))
     return Error{ErrorCode::invalid_argument,
                  "the destination must be a directory or s3://BUCKET[/PREFIX]"};
   if (text.starts_with('/') || text.starts_with("./") || text.starts_with("../")) return {};

@@ -22,7 +22,7 @@ bool rejects_credentials(const S3Error& error) {
 
 /// Amazon S3 responds with 403, and other servers with 400 or 409.
 bool is_retained_object(const S3Error& error) {
-  return error.code.starts_with("ObjectLocked") || error.message.find("WORM") != std::string::npos;
+  return error.code.starts_with("ObjectLocked") || error.message.contains("WORM");
 }
 
 /// Ceph responds to a full quota with 403, and MinIO with 400.

@@ -16,16 +16,15 @@ Error bad_location(std::string message) {
 
 bool is_plain_name(std::string_view name, std::string_view punctuation) {
   return !name.empty() && std::ranges::all_of(name, [punctuation](char c) {
-    return std::isalnum(static_cast<unsigned char>(c)) != 0 ||
-           punctuation.find(c) != punctuation.npos;
+    return std::isalnum(static_cast<unsigned char>(c)) != 0 || punctuation.contains(c);
   });
 }
 
 /// Whether a path without outer slashes has a segment that a server or proxy may normalize away.
 bool has_ambiguous_segment(std::string_view path) {
   const std::string enclosed = "/" + std::string(path) + "/";
-  return !path.empty() && (enclosed.find("//") != path.npos || enclosed.find("/./") != path.npos ||
-                           enclosed.find("/../") != path.npos);
+  return !path.empty() &&
+         (enclosed.contains("//") || enclosed.contains("/./") || enclosed.contains("/../"));
 }
 
 bool fits_host_name(std::string_view bucket) {
@@ -33,7 +32,7 @@ bool fits_host_name(std::string_view bucket) {
 }
 
 bool is_ip_address(std::string_view host) {
-  return host.find(':') != host.npos || host.find_first_not_of("0123456789.") == host.npos;
+  return host.contains(':') || host.find_first_not_of("0123456789.") == host.npos;
 }
 
 }  // namespace
@@ -95,9 +94,8 @@ Result<S3Location> parse_s3_location(std::string_view url, const S3Settings& set
         "virtual-hosted addressing needs an endpoint with a host name, and a bucket name without "
         "capitals and underscores; pass --s3-addressing path");
   // Amazon's certificates do not cover host names of buckets with dots.
-  location.virtual_hosted =
-      style == "virtual" || (style == "auto" && settings.endpoint.empty() && can_be_virtual &&
-                             bucket.find('.') == bucket.npos);
+  location.virtual_hosted = style == "virtual" || (style == "auto" && settings.endpoint.empty() &&
+                                                   can_be_virtual && !bucket.contains('.'));
   location.bucket_path = endpoint->path;
   if (location.virtual_hosted)
     location.origin.host.insert(0, bucket + ".");

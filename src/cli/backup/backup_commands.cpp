@@ -414,8 +414,8 @@ void add_backup_list(CLI::App& group, Chosen& chosen) {
       return print_backup_error(named.error());
     const std::string& place = arguments->destination.destination;
     std::error_code error;
-    if (!place.empty() && place.find("://") == std::string::npos &&
-        !std::filesystem::exists(place, error) && !error)
+    if (!place.empty() && !place.contains("://") && !std::filesystem::exists(place, error) &&
+        !error)
       return print_backup_error({ErrorCode::not_found, "there is no directory " + place});
     return run_on_destination(*arguments, list_destination);
   });

@@ -70,7 +70,7 @@ int run_role_set(const AccessArguments& arguments) {
   Json grants = Json::array();
   for (const std::string& word : arguments.words) {
     grants.push_back(typed_grant(word));
-    if (grants.back().value("prefix", "").find('*') != std::string::npos)
+    if (grants.back().value("prefix", "").contains('*'))
       say("warning: the * in the prefix of " + escaped(word) +
           " is not a wildcard; a prefix covers every key that begins with it");
   }

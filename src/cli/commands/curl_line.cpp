@@ -56,7 +56,7 @@ void add_curl_url(std::vector<std::string>& words, const client::Endpoint& node,
   }
   // It also removes the segments "." and "..", in later versions even if they are encoded.
   for (const std::string_view dot : {"/.", "/%2e", "/%2E"}) {
-    if (target.find(dot) == std::string::npos) continue;
+    if (!target.contains(dot)) continue;
     words.emplace_back("--path-as-is");
     break;
   }

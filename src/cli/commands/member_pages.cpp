@@ -22,7 +22,7 @@ bool is_member_page(const Json& page) {
 }  // namespace
 
 std::string with_query_parameter(std::string target, const char* name, const std::string& value) {
-  const char separator = target.find('?') == std::string::npos ? '?' : '&';
+  const char separator = !target.contains('?') ? '?' : '&';
   target.append(1, separator).append(name).append("=").append(percent_encode(value, false));
   return target;
 }

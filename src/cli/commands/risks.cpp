@@ -29,7 +29,7 @@ bool show_risks(const Reach& reach, Request request) {
   // The request itself reports any failure.
   Result<client::Client> client = client_for(reach);
   if (!client) return false;
-  request.target += request.target.find('?') == std::string::npos ? '?' : '&';
+  request.target += !request.target.contains('?') ? '?' : '&';
   request.target += "dry_run=warnings";
   const Result<client::Answer> answer = ask(*client, reach, request);
   if (!answer) return report_unknown_risks(answer.error().message);

@@ -202,8 +202,8 @@ class CsvRecordReader final : public RecordReader {
               " are read as decimal points, not as thousands separators; see --decimal-separator");
     if (column.type || is_missing_cell(cell)) return;
     const bool numeric =
-        looks_numeric(cell) || (cell.find(',') != cell.npos &&
-                                (NumberReader('.').read(cell) || NumberReader(',').read(cell)));
+        looks_numeric(cell) ||
+        (cell.contains(',') && (NumberReader('.').read(cell) || NumberReader(',').read(cell)));
     ++(numeric ? column.numbers : column.texts);
   }
 

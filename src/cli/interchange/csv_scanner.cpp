@@ -68,7 +68,7 @@ class RowScanner {
     }
     while (accept(' ')) continue;
     const std::optional<char> next = input_.peek();
-    if (!next || cell_ends_.find(*next) != std::string::npos) return {};
+    if (!next || cell_ends_.contains(*next)) return {};
     return cell_error("has text after its closing quote; write a quote within quotes as \"\"");
   }
 

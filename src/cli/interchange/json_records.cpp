@@ -28,7 +28,7 @@ bool is_etcd_response(const InputObject& object) {
     return true;
   const InputField* const header = object.find("header");  // of an empty range
   return header != nullptr && object.find("key") == nullptr &&
-         header->text.find("\"cluster_id\"") != std::string::npos;
+         header->text.contains("\"cluster_id\"");
 }
 
 bool holds_objects(const InputField& field) {

@@ -136,7 +136,7 @@ class ObjectScanner {
       return {};
     }
     // nlohmann::json takes a NUL for the end of its input, and skips a byte order mark.
-    if (text.find('\0') != text.npos || text.starts_with('\xef') || !nlohmann::json::accept(text))
+    if (text.contains('\0') || text.starts_with('\xef') || !nlohmann::json::accept(text))
       return line_error(object_.line,
                         fmt::format("{} is not valid JSON: {}", what, quoted_excerpt(text)));
     field.text = is_string ? nlohmann::json::parse(text).get<std::string>() : std::string(text);

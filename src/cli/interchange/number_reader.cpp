@@ -42,8 +42,7 @@ std::optional<std::string> without_grouping(std::string_view text) {
   const std::size_t first = text.find_first_not_of(number_digits);
   if (first == text.npos) return std::string(text);
   const char mark = text[first];
-  if (first == 0 || first > 3 || text.front() == '0' ||
-      std::string_view(",. '").find(mark) == text.npos)
+  if (first == 0 || first > 3 || text.front() == '0' || !std::string_view(",. '").contains(mark))
     return std::nullopt;
   const bool in_pairs = mark == ',' && first < 3 && text.find(mark, first + 1) == first + 3;
   std::string digits(text.substr(0, first));
@@ -96,7 +95,7 @@ Result<std::string> NumberReader::read(std::string_view text) {
   if (point.empty()) {
     with_comma_ = quoted_excerpt(text);
   } else if (!comma.empty() && point != comma) {
-    if (ascii.find(',') != ascii.npos)
+    if (ascii.contains(','))
       return ambiguous(fmt::format("an unambiguous number, but this is {} or {}", point, comma));
     assumed_point_ = quoted_excerpt(text);
   }
@@ -107,7 +106,7 @@ Result<std::string> NumberReader::read(std::string_view text) {
 }
 
 void SeparatorEvidence::add(std::string_view text) {
-  const bool has_point = text.find('.') != text.npos, has_comma = text.find(',') != text.npos;
+  const bool has_point = text.contains('.'), has_comma = text.contains(',');
   if (!has_point && !has_comma) return;
   const std::string ascii = ascii_number(text);
   const bool with_point = number_with_separator(ascii, '.').has_value();

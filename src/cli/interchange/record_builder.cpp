@@ -334,7 +334,7 @@ Result<std::int64_t> RecordBuilder::read_expires(std::uint64_t line, const Input
   if (options_.utc_offset_minutes)
     return stamp->unix_ms - std::int64_t{*options_.utc_offset_minutes} * 60'000;
   // The export format defines this one spelling as UTC.
-  if (table_ || text.find('T') == text.npos)
+  if (table_ || !text.contains('T'))
     return field_error(line, field,
                        fmt::format("is {}, which has no time zone; add one, or pass --utc-offset",
                                    quoted_excerpt(text)));

@@ -18,7 +18,7 @@ bool looks_like_json(TextInput& input) {
   if (first == text.npos || text[first] == '{') return true;
   if (text[first] != '[') return false;
   const std::size_t second = text.find_first_not_of(space, first + 1);  // "[Draft]" is a title
-  return second == text.npos || std::string_view("{[]\"").find(text[second]) != text.npos;
+  return second == text.npos || std::string_view("{[]\"").contains(text[second]);
 }
 
 }  // namespace

@@ -47,9 +47,9 @@ std::string sequence_number_of(const nlohmann::json& record) {
 }
 
 Result<net::HttpClientRequest> handler_request(std::string_view url) {
-  const Error invalid{ErrorCode::invalid_argument,
-                      "--url must be http://HOST[:PORT][/PATH] or the same with https, without "
-                      "spaces, a password or a fragment"};
+  Error invalid{ErrorCode::invalid_argument,
+                "--url must be http://HOST[:PORT][/PATH] or the same with https, without "
+                "spaces, a password or a fragment"};
   const auto is_allowed = [](char c) { return c > ' ' && c <= '~' && c != '#'; };
   if (!url.starts_with("http://") && !url.starts_with("https://")) return invalid;
   if (!std::ranges::all_of(url, is_allowed)) return invalid;

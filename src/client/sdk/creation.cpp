@@ -58,7 +58,7 @@ Outcome<void> create_unless_configured(Transport& transport, const std::string& 
   for (unsigned conflicts = 1; configured && !*configured; ++conflicts) {
     const Outcome<Response> response = transport.send(request);
     if (response) return {};
-    const Failure failure = response.error();
+    Failure failure = response.error();
     if (failure.status != 409) return failure;
     request.sent_before = failure.outcome_unknown();
     const bool again = is_metadata_conflict(failure) && back_off(conflicts, deadline);

@@ -18,7 +18,7 @@ std::string key_path(std::string_view route, std::string_view bucket, std::strin
 
 void add_parameter(std::string& target, std::string_view parameter, std::string_view value) {
   if (value.empty()) return;
-  target += target.find('?') == target.npos ? '?' : '&';
+  target += !target.contains('?') ? '?' : '&';
   target.append(parameter).append("=").append(percent_encode(value, false));
 }
 

@@ -31,7 +31,7 @@ bool has_url_credentials(std::string_view destination) {
   const std::size_t scheme_end = destination.find("://");
   if (scheme_end == destination.npos) return false;
   const std::string_view rest = destination.substr(scheme_end + 3);
-  return rest.find('@') != rest.npos && rest.find_first_of(":@") < rest.find('/');
+  return rest.contains('@') && rest.find_first_of(":@") < rest.find('/');
 }
 
 Status check_backup_destination(std::string_view destination) {

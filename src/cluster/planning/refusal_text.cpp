@@ -120,7 +120,7 @@ std::string join_command(const State& state, const AutopilotFacts& facts, NodeId
   std::vector<std::string> words{"ouro", "serve", "--join", "HOST:PORT"};
   for (const auto& [id, contact] : state.members) {
     if (contact.lost || !facts.is_healthy(id)) continue;
-    const bool is_ipv6 = contact.host.find(':') != std::string::npos;
+    const bool is_ipv6 = contact.host.contains(':');
     words.back() = is_ipv6 ? '[' + contact.host + ']' : contact.host;
     words.back().append(":").append(std::to_string(contact.peer_port));
     break;

@@ -16,7 +16,7 @@ constexpr std::array<std::string_view, verb_count> names_of_verbs{
 bool is_plain_name(std::string_view name, std::string_view punctuation, std::size_t size_max) {
   return !name.empty() && name.size() <= size_max && std::ranges::all_of(name, [&](char c) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-           punctuation.find(c) != std::string_view::npos;
+           punctuation.contains(c);
   });
 }
 

@@ -64,7 +64,7 @@ struct QuorumList {
 
 /// A request succeeds once it has met the quorum of every list.
 struct Quorums {
-  // Copied instead of moved, because g++ 12 reports a false overread in small_vector's move.
+  // Copied instead of moved, because g++ reports a false overread in small_vector's move.
   Quorums() = default;
   Quorums(const Quorums&) = default;
   Quorums& operator=(const Quorums&) = default;

@@ -25,7 +25,7 @@ ReadNeeds read_needs(const cluster::Quorums& quorums) {
   ReadNeeds needs;
   for (const cluster::QuorumList& list : quorums.lists)
     needs.push_back({list.votes, list.primaries, list.is_strict() ? list.primaries : 0});
-  return std::as_const(needs);  // g++ 12 reports a false overread in small_vector's move
+  return std::as_const(needs);  // g++ reports a false overread in small_vector's move
 }
 
 void put_quorums_first(std::vector<ReadReplica>& replicas, const ReadNeeds& needs) {

@@ -184,7 +184,7 @@ Task<Outcome<QueryPage>> QueryPath::query_once(const IndexQuery& request, PageAt
 
   NameOrder order = query_order(request, *view, index);
   std::optional<ring::Token> token;
-  if (!bucket.placement.empty() && body.prefix.find(bucket.placement) != std::string::npos) {
+  if (!bucket.placement.empty() && body.prefix.contains(bucket.placement)) {
     token = token_of_key(view->hash_seed(), list.bucket, bucket, body.prefix);
     order.only_arc = view->arc_of(*token);
   }

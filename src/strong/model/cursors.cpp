@@ -23,8 +23,8 @@ std::string format_cursor(const Cursor& cursor, const cluster::FoundingMark& mar
 
 Outcome<Cursor> parse_cursor(std::string_view text, const Cursor& fresh, const KeyLayout& layout,
                              std::string_view prefix, const cluster::FoundingMark& mark) {
-  const Failure invalid{FailureCode::invalid_argument,
-                        "the cursor is malformed or belongs to a request with other parameters"};
+  Failure invalid{FailureCode::invalid_argument,
+                  "the cursor is malformed or belongs to a request with other parameters"};
   Result<std::string> bytes = decode_base64(cluster::unmarked_cursor(text), Base64::url);
   if (!bytes) return invalid;
   std::optional<Cursor> cursor = from_bytes<Cursor>(SharedBytes(std::move(*bytes)));

@@ -62,7 +62,7 @@ Failure parent_is_no_object(std::string_view path) {
 /// element.
 bool may_select_elements(const JsonValue& value, const std::string& step) {
   return value.text.starts_with('[') &&
-         (parse_integer<std::size_t>(step) || value.text.find('{') != std::string::npos);
+         (parse_integer<std::size_t>(step) || value.text.contains('{'));
 }
 
 /// Nothing if the field is absent. It is absent below a scalar too, unless it is read `as_number`:

@@ -66,7 +66,7 @@ std::uint32_t KeyLayout::shard_of(std::string_view key) const {
 }
 
 bool KeyLayout::is_partition(std::string_view prefix) const {
-  return !placement.empty() && prefix.find(placement) != std::string_view::npos;
+  return !placement.empty() && prefix.contains(placement);
 }
 
 std::vector<std::uint32_t> KeyLayout::shards_of(std::string_view prefix) const {

@@ -137,7 +137,7 @@ TEST_CASE("every JSON route rejects a body that is nested too deeply") {
     if (ignoring_routes.contains(route.path))
       CHECK(StrongBench().send(route, "?").status == 200);
     else
-      CHECK(response.body.view().find("nested more than") != std::string_view::npos);
+      CHECK(response.body.view().contains("nested more than"));
   }
 }
 
@@ -229,7 +229,7 @@ TEST_CASE("a body is read as the JSON library reads it") {
       const nlohmann::json expected = nlohmann::json::parse(body);
       CHECK(nlohmann::json(JsonReader(std::string_view(body)).objects("a")) == expected["a"]);
     } catch (const nlohmann::json::parse_error&) {
-      CHECK(detail_of(body).find("syntax error at byte") != std::string::npos);
+      CHECK(detail_of(body).contains("syntax error at byte"));
     }
   }
   CHECK(detail_of(R"({"a":[1,]})").ends_with("at byte 9"));

@@ -118,7 +118,7 @@ struct Regions {
 struct Crossings {
   Crossings(Regions& regions, const std::string& value) : network(regions.network) {
     network.set_tap([this, value](NodeId from, NodeId to, PeerLane, std::string_view bytes) {
-      if (network.site_of(from) != network.site_of(to) && bytes.find(value) != bytes.npos) ++count;
+      if (network.site_of(from) != network.site_of(to) && bytes.contains(value)) ++count;
     });
   }
   ~Crossings() { network.set_tap({}); }

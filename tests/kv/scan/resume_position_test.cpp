@@ -37,7 +37,7 @@ TEST_CASE("a scan that resumes reports each wanted key once and names no other")
       if (row == rows.end()) break;
       position = resume_position(*row, passed, {"b", 1, filter});
       REQUIRE((position > passed));
-      REQUIRE(position.find("secret") == std::string::npos);
+      REQUIRE(!position.contains("secret"));
     }
     REQUIRE(std::ranges::equal(reported, wanted));
   }

@@ -89,14 +89,14 @@ struct History {
         if (reached[via]) reached |= successors[via];
     for (std::size_t request = 0; request < request_count; ++request) {
       if (!writers[request] || actions[request] > Action::put) continue;
-      const bool shown = text.find(value_of(request)) != std::string::npos;
+      const bool shown = text.contains(value_of(request));
       bool removed = false;
       for (std::size_t other = 0; other < request_count; ++other) {
         removed = removed || (successors[request][other] && actions[other] >= Action::erase);
         if (shown && replaced_by[request][other] && !successors[other][request])
           return {"a replaced field has returned: " + text};
       }
-      if (!removed && text.find("value") == std::string::npos)
+      if (!removed && !text.contains("value"))
         return {"a field that no client removed is lost: " + text};
     }
     return {};

@@ -3,18 +3,17 @@ import asyncio
 import contextlib
 import socket
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from ._runtime import Destination, Limit, Runtime, Stop, Stream, StreamError
 
-T = TypeVar("T")
 SEND_BYTES = 256 << 10
 UNREAD_BYTES_MAX = 1 << 20
 
 _tasks: set["asyncio.Task[Any]"] = set()  # an event loop holds only weak references to them
 
 
-def _start(work: Coroutine[Any, Any, T], name: str | None = None) -> "asyncio.Task[T]":
+def _start[T](work: Coroutine[Any, Any, T], name: str | None = None) -> asyncio.Task[T]:
     task = asyncio.create_task(work, name=name)
     _tasks.add(task)
     task.add_done_callback(_tasks.discard)
@@ -32,7 +31,7 @@ def _post(loop: asyncio.AbstractEventLoop, callback: Callable[[], object]) -> No
 
 
 async def _wait(future: "asyncio.Future[Any]", limit: Limit) -> bool:
-    """Whether `future` is done in time. Not asyncio.wait_for(), which can lose a cancellation before Python 3.12."""
+    """Whether `future` is done in time."""
     loop = asyncio.get_running_loop()
     stopped = loop.create_future()
 
@@ -49,7 +48,7 @@ async def _wait(future: "asyncio.Future[Any]", limit: Limit) -> bool:
     return future.done()
 
 
-async def _within(work: Coroutine[Any, Any, T], limit: Limit) -> T:
+async def _within[T](work: Coroutine[Any, Any, T], limit: Limit) -> T:
     """The result of a network operation, which is cancelled if the wait for it ends."""
     task = _start(work)
     task.add_done_callback(_ignore_failure)

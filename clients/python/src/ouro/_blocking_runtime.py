@@ -9,17 +9,16 @@ import ssl
 import threading
 import time
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from ._runtime import NEVER, Destination, Limit, Runtime, Stop, Stream, StreamError, is_from_handler
 
-T = TypeVar("T")
 RECEIVE_BYTES = 64 << 10
 STOP_CHECK_SECONDS = 0.1  # a thread that waits for a socket cannot be woken without a second descriptor
 Selector: Callable[[], selectors.BaseSelector] = getattr(selectors, "PollSelector", selectors.SelectSelector)
 
 
-def run(work: Coroutine[Any, Any, T]) -> T:
+def run[T](work: Coroutine[Any, Any, T]) -> T:
     """The result of a coroutine that uses a BlockingRuntime."""
     try:
         work.send(None)
@@ -83,7 +82,7 @@ class SocketStream(Stream):
     def close(self) -> None:
         self._socket.close()  # sends nothing, so a child process leaves its parent's connection intact
 
-    def _complete(self, operation: Callable[[], T], event: int, limit: Limit) -> T:
+    def _complete[T](self, operation: Callable[[], T], event: int, limit: Limit) -> T:
         """Repeats `operation` until it would not block."""
         while True:
             try:

@@ -1,16 +1,14 @@
 """The paging that scans, queries and the members of sets share."""
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Iterator
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from ._blocking_runtime import run
 from ._transport import Request, Response, Transport
 from ._wire import Json
 
-T = TypeVar("T")
 
-
-class Pages(Generic[T]):
+class Pages[T]:
     """Returns the items of a paged response one by one. A failed or cancelled request leaves it unchanged.
 
     `request_for` makes the request for a cursor and a page size. The last page is only as large as `limit` allows, so
@@ -61,7 +59,7 @@ class Pages(Generic[T]):
             self._unfetched = max(self._unfetched - len(items), 0)
 
 
-class _Paged(Generic[T]):
+class _Paged[T]:
     _pages: Pages[T]
 
     @property
@@ -70,7 +68,7 @@ class _Paged(Generic[T]):
         return self._pages.missed
 
 
-class _Resumable(_Paged[T]):
+class _Resumable[T](_Paged[T]):
     @property
     def cursor(self) -> str:
         """The same call with this cursor lists every item not yet returned. Empty once `more` is false.
@@ -85,12 +83,12 @@ class _Resumable(_Paged[T]):
         return self._pages.more
 
 
-class _AsyncItems(_Paged[T], AsyncIterator[T]):
+class _AsyncItems[T](_Paged[T], AsyncIterator[T]):
     async def __anext__(self) -> T:
         return await self._pages.next()
 
 
-class _BlockingItems(_Paged[T], Iterator[T]):
+class _BlockingItems[T](_Paged[T], Iterator[T]):
     def __init__(self, core: _AsyncItems[T]) -> None:
         self._pages = core._pages
 

@@ -58,8 +58,8 @@ def decode_meta_name(encoded: str) -> str:
 
 
 def time_of(text: str | None) -> datetime | None:
-    """Parses RFC 3339. Python 3.10 does not accept the Z."""
-    return datetime.fromisoformat(text.replace("Z", "+00:00")) if text else None
+    """Parses RFC 3339."""
+    return datetime.fromisoformat(text) if text else None
 
 
 def ttl_of(options: WriteOptions) -> int | str | None:

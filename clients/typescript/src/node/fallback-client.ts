@@ -9,11 +9,11 @@ export interface HttpClient {
   dispatch(
     request: Pick<Message, 'headers' | 'body'> & { method: Message['request']['method']; path: string },
     handler: {
-      onConnect(): void;
-      onError(error: Error): void;
-      onHeaders(status: number, fields: Buffer[]): boolean;
-      onData(chunk: Buffer): boolean;
-      onComplete(): void;
+      onRequestStart(): void;
+      onResponseError(controller: unknown, error: Error): void;
+      onResponseStart(controller: { rawHeaders?: unknown }, status: number): void;
+      onResponseData(controller: unknown, chunk: Buffer): void;
+      onResponseEnd(): void;
     },
   ): void;
 }
@@ -23,19 +23,21 @@ export function fallbackClientOn(socket: Socket, url: URL, maxHeaderSize: number
   const options = { host: url.hostname, port: url.port, setHost: false, maxHeaderSize, createConnection: () => socket };
   return {
     dispatch({ method, path, headers, body }, handler) {
-      if (!socket.writable) return handler.onError(new Error('the connection was closed'));
-      const outgoing = request({ ...options, method, path, headers }).on('error', handler.onError);
+      const fail = (error: Error) => handler.onResponseError(undefined, error);
+      if (!socket.writable) return fail(new Error('the connection was closed'));
+      const outgoing = request({ ...options, method, path, headers }).on('error', fail);
       outgoing.maxHeadersCount = 0; // no limit besides the size
       outgoing.setHeader('host', url.host).setHeader('connection', 'keep-alive');
       outgoing.on('socket', (assigned) => {
         if (assigned === socket) return void outgoing.end(body);
-        handler.onError(new Error('a library intercepts node:http, and WebAssembly is unavailable'));
+        fail(new Error('a library intercepts node:http, and WebAssembly is unavailable'));
         outgoing.destroy();
       });
       outgoing.on('response', (incoming) => {
-        const fields = incoming.rawHeaders.map((field) => Buffer.from(field, 'latin1'));
-        handler.onHeaders(incoming.statusCode!, fields);
-        incoming.on('error', handler.onError).on('data', handler.onData).on('end', handler.onComplete);
+        const rawHeaders = incoming.rawHeaders.map((field) => Buffer.from(field, 'latin1'));
+        handler.onResponseStart({ rawHeaders }, incoming.statusCode!);
+        incoming.on('data', (chunk: Buffer) => handler.onResponseData(undefined, chunk));
+        incoming.on('error', fail).on('end', handler.onResponseEnd);
       });
     },
   };

@@ -122,21 +122,20 @@ export class SocketConnection implements Connection {
       this.#fail = reject;
       const request = { method, path: target, headers: Object.assign({}, headers, COMMON_HEADERS), body };
       this.#http.dispatch(request, {
-        onConnect: () => {}, // undici requires it
-        onError: reject,
-        onHeaders: (status, fields) => {
-          if (status < 200) return true;
-          head = { status, headers: new IncomingHeaders(fields) };
+        onRequestStart: () => {}, // undici requires it
+        onResponseError: (_, error) => reject(error),
+        onResponseStart: ({ rawHeaders }, status) => {
+          if (status < 200) return;
+          head = { status, headers: new IncomingHeaders(rawHeaders as Buffer[]) }; // HTTP/1 has no other form
           this.#gunzip = head.headers.get('content-encoding') === 'gzip' ? createGunzip() : undefined;
           this.#gunzip?.on('error', reject).on('data', onData).on('end', finish);
-          return true;
         },
-        onData: (chunk) => {
+        // It never pauses, because undici would then take a closed socket for a truncated response.
+        onResponseData: (_, chunk) => {
           if (this.#gunzip) this.#gunzip.write(chunk);
           else onData(chunk);
-          return true; // while paused, undici takes a closed socket for a truncated response
         },
-        onComplete: () => {
+        onResponseEnd: () => {
           this.#fail = undefined;
           if (this.#gunzip) this.#gunzip.end();
           else finish();

@@ -28,6 +28,7 @@ Lineage trace_lineage(const cluster::TableDefinition& table,
                       const std::map<unsigned, strong::StreamPage>& reports) {
   const cluster::TableStream& stream = *table.stream;
   std::vector<DescribedShard> unvisited;
+  unvisited.reserve(1U << stream.first_depth);
   for (unsigned number = 0; number < 1U << stream.first_depth; ++number)
     unvisited.push_back({.id = {{number, stream.first_depth}, stream.created_ms}});
   Lineage lineage;

@@ -101,7 +101,7 @@ std::string QueryBody::shown_part(const JsonTree& document) const {
       fields ? project(document, *fields) : std::string(document.text(JsonTree::root));
   // Valid JSON has line breaks only as white space.
   for (const char line_break : {'\n', '\r'})
-    if (text.find(line_break) != std::string::npos) std::erase(text, line_break);
+    if (text.contains(line_break)) std::erase(text, line_break);
   return text;
 }
 

@@ -120,7 +120,7 @@ void make_string_term(std::string& out, std::size_t begin) {
 }
 
 bool append_string(std::string& out, std::string_view quoted, bool exact, bool ignore_case) {
-  if (ignore_case || quoted.size() > term_bytes_max || quoted.find('\\') != std::string_view::npos)
+  if (ignore_case || quoted.size() > term_bytes_max || quoted.contains('\\'))
     return append_decoded(out, quoted, exact, ignore_case);
   out += quoted;
   make_string_term(out, out.size() - quoted.size());

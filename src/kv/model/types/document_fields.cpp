@@ -70,7 +70,7 @@ DocumentField field_of(std::string_view bytes, const Sibling* entry) {
       const std::size_t end = field.path.find(name_terminator, at);
       if (out.back() != '{') out += ',';
       const std::string_view name = field.path.substr(at, end - at);
-      if (name.find(name_escape) == std::string_view::npos)
+      if (!name.contains(name_escape))
         append_json_string(out, name);
       else
         append_json_string(out, unescaped(name).value_or(""));

@@ -65,7 +65,7 @@ ring::Token token_of_key(std::uint64_t hash_seed, std::string_view bucket,
   };
   if (properties.type != cluster::BucketType::set) return token_of(key);
   const std::string_view escaped = key.substr(0, key.find(name_terminator));
-  if (escaped.find(name_escape) == std::string_view::npos) return token_of(escaped);
+  if (!escaped.contains(name_escape)) return token_of(escaped);
   return token_of(unescaped(escaped).value_or(std::string(escaped)));
 }
 

@@ -29,8 +29,7 @@ constexpr std::size_t index_row_cost = 128, key_read_cost = 512;
 
 Outcome<IndexStateRow> queryable_state(const Rows& rows, std::uint64_t id,
                                        const PageSource& source) {
-  const Failure building{FailureCode::index_building,
-                         "the index is still being built; retry later"};
+  Failure building{FailureCode::index_building, "the index is still being built; retry later"};
   const std::string key = row_key(RowKind::index_state, id);
   const auto stored = rows.get(key, {.snapshot = source.snapshot.get()});
   if (!stored) return storage_failure(stored.error());

@@ -24,8 +24,8 @@ async function run(program: string, ...flags: string[]): Promise<string> {
 }
 
 const INTERCEPTORS = {
-  nock: `require('nock')(other).get('/').reply(200);`,
-  msw: `(await import('msw/node')).setupServer().listen({ onUnhandledRequest: 'bypass' });`,
+  nock: `(await import('nock')).default(other).get('/').reply(200);`,
+  msw: `(await import('msw/node')).setupServer().listen({ onUnhandledFrame: 'bypass' });`,
   'global-agent': `require('global-agent').bootstrap(); GLOBAL_AGENT.HTTP_PROXY = other;`,
   'a global dispatcher': `const undici = require('undici'); undici.setGlobalDispatcher(new undici.ProxyAgent(other));`,
 };

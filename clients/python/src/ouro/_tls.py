@@ -2,10 +2,19 @@
 import os
 import pathlib
 import ssl
+import stat
 
 from ._runtime import is_from_handler, logger
 
 Path = str | os.PathLike[str]
+
+
+def _is_regular(file: pathlib.Path) -> bool:
+    """Path.is_file() would swallow a signal handler's TimeoutError."""
+    try:
+        return stat.S_ISREG(file.stat().st_mode)
+    except FileNotFoundError:
+        return False
 
 
 class TlsSource:
@@ -29,10 +38,9 @@ class TlsSource:
         """While a file is missing or half written, or the key does not match the certificate, the previous context."""
         loaded = self._loaded
         try:
-            # A pipe can be read only once, which is left to _load(). os.path.isfile() would swallow a signal
-            # handler's TimeoutError.
+            # A pipe can be read only once, which is left to _load().
             files = [pathlib.Path(path) for path in self._paths if path]
-            contents = [file.read_bytes() for file in files if file.is_file()]
+            contents = [file.read_bytes() for file in files if _is_regular(file)]
             if loaded is None or contents != loaded[0]:
                 loaded = self._loaded = contents, self._load()
             self._unusable = False

@@ -1,5 +1,6 @@
 """The machine's real disk, and a limit on a server's memory that includes its page cache."""
 import contextlib
+import ctypes
 import os
 import pathlib
 import random
@@ -13,6 +14,7 @@ from collections.abc import Iterator
 from disk_model import Volume
 
 PAGE = 4096
+RWF_NOWAIT = 8
 
 
 def own_cgroup() -> pathlib.Path:
@@ -72,9 +74,12 @@ def device_reads(directory: pathlib.Path) -> int:
 
 
 def nowait_reads(file: int) -> bool:
+    buffer = ctypes.create_string_buffer(1)
+    vector = (ctypes.c_size_t * 2)(ctypes.addressof(buffer), 1)
     for _ in range(2):
-        with contextlib.suppress(BlockingIOError):
-            return os.preadv(file, [bytearray(1)], 0, os.RWF_NOWAIT) == 1
+        # Portable builds of Python lack preadv2().
+        if ctypes.CDLL(None).preadv64v2(file, vector, 1, ctypes.c_int64(0), RWF_NOWAIT) == 1:
+            return True
         time.sleep(0.2)
     return False
 

@@ -9,18 +9,20 @@ from disk_model import Counts, DiskModel, Volume
 
 NEVER = Volume(latency_ns=3600 * 10**9)  # a call that waits for this disk times out
 PRELUDE = """
-import ctypes, os, time
+import ctypes, errno, os, time
 file, began = os.open("data", os.O_RDWR), time.monotonic()
-BEFORE, WRITE, AFTER, MIB = 1, 2, 4, 1 << 20
+BEFORE, WRITE, AFTER, NOWAIT, MIB = 1, 2, 4, 8, 1 << 20
+libc = ctypes.CDLL(None, use_errno=True)  # portable builds of Python lack preadv2()
 def cached(offset, size):
-    try:
-        return os.preadv(file, [bytearray(size)], offset, os.RWF_NOWAIT)
-    except BlockingIOError:
-        return None
+    buffer = ctypes.create_string_buffer(size)
+    vector = (ctypes.c_size_t * 2)(ctypes.addressof(buffer), size)
+    count = libc.preadv64v2(file, vector, 1, ctypes.c_int64(offset), NOWAIT)
+    assert count >= 0 or ctypes.get_errno() == errno.EAGAIN
+    return count if count >= 0 else None
 def advise(offset, size):
     os.posix_fadvise(file, offset, size, os.POSIX_FADV_WILLNEED)
 def sync_range(offset, size, flags):
-    assert ctypes.CDLL(None).sync_file_range(file, ctypes.c_int64(offset), ctypes.c_int64(size), flags) == 0
+    assert libc.sync_file_range(file, ctypes.c_int64(offset), ctypes.c_int64(size), flags) == 0
 """
 
 

@@ -1,7 +1,7 @@
 // What clients do, each as a request to a node and as a step of the model.
 import assert from "node:assert/strict";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 let written = 0;
 const path = (world, key) => `/v1/kv/${world.bucket}/${key}`;

@@ -7,7 +7,7 @@
 import assert from "node:assert/strict";
 import { parseArgs } from "node:util";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import { Cluster } from "./cluster.mjs";
 import { deaths, requests } from "./commands.mjs";
@@ -43,12 +43,14 @@ const history = (commands) => (last = play(commands));
 const check = async (kinds, share) => {
   const property = fc.asyncProperty(fc.commands(kinds, { maxCommands: 60, size: "max", replayPath: values.replay }), history);
   const time = Number(values.seconds) * 1000 * share;
-  const outcome = await fc.check(property, {
+  let outcome;
+  const keepOutcome = () => ({ onAllRunsComplete: (details) => void (outcome = details) });
+  const error = await fc.assert(property, {
     seed, path: values.path, numRuns: 1_000_000, endOnFailure: false,
-    interruptAfterTimeLimit: time, markInterruptAsFailure: false,
-  });
+    plugins: [keepOutcome, fc.interruptAfterTimeLimit(time)],
+  }).catch((reported) => reported);
   await last.catch(() => {});
-  return outcome;
+  return { ...outcome, failed: error !== undefined, error };
 };
 
 let failed = false;
@@ -58,7 +60,7 @@ try {
     const outcome = await check(kinds, share);
     if (outcome.failed) {
       failed = true;
-      console.log(fc.defaultReportMessage(outcome), outcome.errorInstance);
+      console.log(outcome.error);
       console.log(`again: node tests/model/run.mjs --seed ${outcome.seed} --path ${outcome.counterexamplePath} --replay ${/replayPath="([^"]+)"/.exec(outcome.counterexample?.[0])?.[1] ?? ""}`);
     }
     console.log(`${name}: ${histories - before} histories, seed ${outcome.seed}, ${outcome.failed ? "FAILED" : "all as the model says"}`);

@@ -95,6 +95,7 @@ cluster_cold = {
     'planning/blocked_moves.cpp',
     'planning/refusal_text.cpp',
     'state/autopilot_state.cpp',
+    'state/node_keys.cpp',
     'apply/apply_triggers.cpp',
     'log_limits.cpp',
   ),

@@ -1,12 +1,12 @@
 #include "node/peer_key_registry.hpp"
 
 #include "base/feature.hpp"
+#include "cluster/state/node_keys.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/post.hpp"
 
 #include <spdlog/spdlog.h>
 
-#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -20,11 +20,10 @@ constexpr Duration key_recording_timeout = std::chrono::seconds(5);
 PeerKeys peer_keys_of(const cluster::State& state) {
   PeerKeys keys;
   for (const auto& [node, key] : state.node_keys) {
-    const cluster::Member* const owner = cluster::member(state, node);
-    const bool banned = owner != nullptr ? owner->lost : !may_inherit_key(state, node, {});
+    const bool banned = is_key_banned(state, node);
     keys[key] = {node, banned};
     if (banned || !supports(state.feature_level, Feature::autopilot)) continue;
-    keys[key].predecessors = former_key_owners(state, node);
+    keys[key].predecessors = other_key_users(state, node);
     keys[key].successors_from = state.next_node;
   }
   return keys;
@@ -48,9 +47,10 @@ bool PeerKeyRegistry::is_stale() const {
   if (recording_ || key.empty()) return false;
   const std::shared_ptr<const cluster::State> state = metadata_.state();
   if (!state || !supports(state->feature_level, Feature::node_keys)) return false;
-  // Another node's key cannot be recorded; the node reports that as a fault.
-  return std::ranges::none_of(state->node_keys,
-                              [&key](const auto& entry) { return entry.second == key; });
+  // An unrelated node's key cannot be recorded; the node reports that as a fault.
+  for (const auto& [owner, known] : state->node_keys)
+    if (known == key) return may_take_key(*state, self_, owner);
+  return true;
 }
 
 Task<void> PeerKeyRegistry::record_own_key() {

@@ -4,6 +4,7 @@
 #include "base/feature.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
+#include "cluster/state/node_keys.hpp"
 #include "node/control.hpp"
 #include "node/loop_services.hpp"
 #include "node/storage.hpp"
@@ -27,7 +28,7 @@ using Conditions = std::vector<Condition>;
 void check_peer_key(const SetupSigns& signs, Conditions& found) {
   for (const auto& [node, key] : signs.state.node_keys) {
     if (node == signs.self || key != signs.peer_key) continue;
-    if (std::ranges::count(former_key_owners(signs.state, node), signs.self) > 0) continue;
+    if (std::ranges::count(other_key_users(signs.state, node), signs.self) > 0) continue;
     const cluster::Member* const owner = cluster::member(signs.state, node);
     found.push_back({{.code = "peer_key_rejected",
                       .text = fmt::format("uses the TLS key of {}, so other nodes reject its new "

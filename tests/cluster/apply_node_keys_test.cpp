@@ -1,5 +1,7 @@
 // The TLS keys of nodes in the metadata.
+#include "base/feature.hpp"
 #include "cluster/state/command_codec.hpp"
+#include "cluster/state/node_keys.hpp"
 #include "tests/cluster/state_fixture.hpp"
 
 namespace ouro::cluster::apply_node_keys_test {
@@ -10,7 +12,7 @@ using namespace testing;
 Join join_with(std::uint64_t instance, const std::string& key) {
   Join made = join(instance, "pod");
   made.key = key;
-  made.registration.features.max = 6;
+  made.registration.features.max = feature_level_max;
   return made;
 }
 
@@ -48,6 +50,29 @@ TEST_CASE("a member that is taken back gets its own key, not that of a removed n
   done(state, AutoStep{state.epoch, {{node, AutoAction::take_back}}});
   // Level 5 must agree with release 0.5.0.
   CHECK(state.node_keys.at(node) == (state.feature_level == 5 ? "former" : "current"));
+}
+
+TEST_CASE("a member gets the key that was renewed while it was replaced") {
+  State state = founded_at(GENERATE(7U, 8U), 2);
+  state.autopilot.enabled = true;
+  const NodeId node = done(state, join_with(9, "old")).node;
+  const NodeId successor = done(state, ClaimName{state.epoch, join_with(10, "new")}).node;
+  CHECK(other_key_users(state, successor) == std::vector{node});
+  CHECK(refused(state, SetNodeKey{node, "new"}).code == ErrorCode::denied);
+  done(state, AutoStep{state.epoch, {{node, AutoAction::take_back}}});
+  CHECK(other_key_users(state, successor) == std::vector{node});
+  CHECK(refused(state, SetNodeKey{NodeId(1), "new"}).code == ErrorCode::denied);
+  SECTION("the key passes once, from level 8 on") {
+    if (state.feature_level == 8) done(state, SetNodeKey{node, "new"});
+    const NodeId other = state.feature_level == 8 ? successor : node;
+    CHECK(refused(state, SetNodeKey{other, "new"}).code == ErrorCode::denied);
+    CHECK(state.node_keys.contains(successor) == (state.feature_level == 7));
+  }
+  SECTION("the key of a lost replacement stays banned") {
+    state.members.at(successor).lost = true;
+    CHECK(other_key_users(state, successor).empty());
+    CHECK_FALSE(may_take_key(state, node, successor));
+  }
 }
 
 TEST_CASE("keys enter the log only from feature level 2") {

@@ -1,6 +1,7 @@
 #include "cluster/planning/autopilot.hpp"
 
 #include "cluster/planning/topology_plan.hpp"
+#include "cluster/state/node_keys.hpp"
 #include "ring/planner.hpp"
 #include "tests/cluster/autopilot_fixture.hpp"
 #include "tests/support/catch.hpp"

@@ -67,6 +67,30 @@ class SmallCluster(autopilot_fixture.AutopilotTest):
         self.assertFalse((self.servers[4].directory / "removed").exists())
         self.verify()
 
+    def test_a_member_returns_with_a_key_that_was_renewed_while_its_volume_was_missing(self):
+        self.found(3, arcs=64)
+        self.until(lambda: "n3 (node 3) uses the TLS key" in self.servers[1].log.read_text())
+        self.settles()
+        self.assertEqual(self.first.put("one", "copy", query="?w=1").status, 201)
+        self.clients.keys["/v1/kv/test/one"] = b"copy"
+        self.acts("mark")
+        self.kill(3)
+        volume = self.servers[3].directory.rename(self.root / "unmounted")
+        self.issue("n3")
+        self.start(3)
+        self.refuses("marked")
+        self.wipe(3)
+        volume.rename(self.servers[3].directory)
+        self.start(3)
+        self.acts("take_back", "restore")
+        self.refuses("marked")
+        (successor,) = self.document()["out"]
+        self.admin("cluster", "lost", successor["node"], "--yes")  # that bans the key, unless it has passed on
+        self.kill(3)
+        self.start(3)
+        self.settles()
+        self.verify()
+
 
 class Demo(unittest.TestCase):
     def test_the_demo_has_short_timers(self):

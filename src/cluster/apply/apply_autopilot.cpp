@@ -4,6 +4,7 @@
 #include "cluster/state/auto_actions.hpp"
 #include "cluster/state/holder_sets.hpp"
 #include "cluster/state/layouts.hpp"
+#include "cluster/state/node_keys.hpp"
 #include "cluster/state/rules.hpp"
 #include "cluster/state/state_view.hpp"
 

@@ -8,6 +8,7 @@
 #include "cluster/state/counter_slots.hpp"
 #include "cluster/state/families.hpp"
 #include "cluster/state/layouts.hpp"
+#include "cluster/state/node_keys.hpp"
 #include "cluster/state/quorum_needs.hpp"
 #include "cluster/state/rules.hpp"
 #include "cluster/state/shard_placement.hpp"
@@ -59,6 +60,13 @@ NodeId inherited_key_owner(const State& state, const Join& join) {
   for (const auto& [node, key] : state.node_keys)
     if (key == join.key && may_inherit_key(state, node, join.name)) return node;
   return NodeId{};
+}
+
+// The node whose TLS key a member takes; the member itself if there is none.
+NodeId taken_key_owner(const State& state, const SetNodeKey& set) {
+  for (const auto& [node, key] : state.node_keys)
+    if (key == set.key && may_take_key(state, set.node, node)) return node;
+  return set.node;
 }
 
 void take_over(Member& member, const Registration& registration, Epoch epoch) {
@@ -358,12 +366,14 @@ Result<Applied> carry_out(State& state, const SetNodeKey& set, const Origin& ori
   if (state.members.at(set.node).lost) return gave_up(state, set.node);
   if (set.key.empty())
     return refuse(ErrorCode::invalid_argument, "the fingerprint of the node's key is empty");
-  if (const Status checked = check_node_key(state, set.key, set.node); !checked)
+  const NodeId key_owner = taken_key_owner(state, set);
+  if (const Status checked = check_node_key(state, set.key, key_owner); !checked)
     return checked.error();
   const std::string what = title(state, set.node) + " uses the TLS key " + set.key;
   const auto known = state.node_keys.find(set.node);
   if (known != state.node_keys.end() && known->second == set.key) return already(state, what);
   begin(state);
+  state.node_keys.erase(key_owner);
   state.node_keys[set.node] = set.key;
   return told(state, origin, what);
 }

@@ -7,17 +7,6 @@
 #include <array>
 
 namespace ouro::cluster {
-namespace {
-
-std::string_view original_name(const State& state, NodeId node) {
-  if (const auto out = state.autopilot.out.find(node); out != state.autopilot.out.end())
-    return out->second.name;
-  if (const Member* const known = member(state, node)) return known->name;
-  const auto removed = state.removed.find(node);
-  return removed != state.removed.end() ? std::string_view(removed->second.name) : "";
-}
-
-}  // namespace
 
 std::string_view name(AutoAction action) {
   constexpr std::array names{"join",   "out",    "restore", "rename", "replace", "take_back",
@@ -62,21 +51,6 @@ std::optional<NodeId> successor_of(const State& state, NodeId node) {
 Rejoin rejoin_of(const State& state, NodeId removed) {
   const auto at = state.autopilot.rejoins.find(removed);
   return at != state.autopilot.rejoins.end() ? at->second : Rejoin::never;
-}
-
-bool may_inherit_key(const State& state, NodeId owner, std::string_view name) {
-  if (state.access.revocations.contains(state.node_keys.at(owner))) return false;
-  const Member* const known = member(state, owner);
-  if (known == nullptr) return rejoin_of(state, owner) != Rejoin::never;
-  return state.autopilot.enabled && !known->lost && original_name(state, owner) == name;
-}
-
-std::vector<NodeId> former_key_owners(const State& state, NodeId owner) {
-  std::vector<NodeId> nodes;
-  for (const auto& [node, out] : state.autopilot.out)
-    if (!state.node_keys.contains(node) && out.name == original_name(state, owner))
-      nodes.push_back(node);
-  return nodes;
 }
 
 bool relies_on_every_replica(const State& state, const BucketProperties& bucket) {

@@ -93,7 +93,7 @@ class TypeScript(ExampleNode):
         for number, (language, source, _) in enumerate(programs):
             (project / f"{number}.{language}").write_text(source)
         run(project / "node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--target", "es2022",
-            *project.glob("*.ts"), cwd=project)
+            "--types", "node", *project.glob("*.ts"), cwd=project)
         for number, (_, _, output) in enumerate(programs):
             self.assertEqual(run("node", f"{number}.js", self.address, cwd=project, FORCE_COLOR="0"), output)
 

@@ -72,7 +72,7 @@ struct PeerAddress {
 struct PeerKeyOwner {
   NodeId node{};
   bool banned = false;  ///< The node was removed or declared lost.
-  /// The autopilot passes a key on to a node's successor. These replaced members may still use it,
+  /// The autopilot passes a key on to a node's successor. Members of its name may also use it,
   std::vector<NodeId> predecessors{};
   /// and so may the nodes from this id on, whose joins this node has yet to apply. 0: none.
   NodeId successors_from{};

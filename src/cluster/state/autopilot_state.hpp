@@ -109,11 +109,6 @@ bool is_drained(const State& state, NodeId node);
 std::optional<NodeId> successor_of(const State& state, NodeId node);
 Rejoin rejoin_of(const State& state, NodeId removed);
 
-/// Whether a new node called `name` may take over the TLS key that is recorded for `owner`.
-bool may_inherit_key(const State& state, NodeId owner, std::string_view name);
-/// The replaced members whose TLS key has passed to `owner`. They may return with it.
-std::vector<NodeId> former_key_owners(const State& state, NodeId owner);
-
 /// Whether the bucket reads from one replica and writes to all. Such reads are up to date only if
 /// no replica is left out of a topology change.
 bool relies_on_every_replica(const State& state, const BucketProperties& bucket);

@@ -24,6 +24,11 @@ add_project_arguments(compiler.get_supported_arguments(
   # g++ warns about Boost's and the library's own code under optimisation and sanitizers.
   '-Wno-maybe-uninitialized', '-Wno-restrict', '-Wno-interference-size', '-Wno-mismatched-new-delete'), language: 'cpp')
 
+# A libstdc++ that was built for an old glibc, as conda-forge's is, times its waits by the wall clock. A step of that clock would prolong them.
+if compiler.has_header_symbol('pthread.h', 'pthread_cond_clockwait')
+  add_project_arguments('-D_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1', language: 'cpp')
+endif
+
 # Stack traces have function names. Line tables take time to compile, so only the sanitizers get them.
 if get_option('b_sanitize') != 'none' and not get_option('debug')
   add_project_arguments('-g1', language: 'cpp')

@@ -40,6 +40,10 @@ class Contents(unittest.TestCase):
             self.assertEqual({name for name in needed if not re.fullmatch(GLIBC, name)},
                              {"libcrypto", "libcurl", "libssl"})
 
+    def test_the_program_times_its_waits_by_the_monotonic_clock(self):
+        for prefix in self.prefixes:
+            self.assertIn("pthread_cond_clockwait", run("nm", "--dynamic", prefix / "bin/ouro").stdout)
+
     def test_the_program_is_stripped_and_has_its_symbols_in_a_file(self):
         for prefix in self.prefixes:
             program, symbols = prefix / "bin/ouro", prefix / "lib/ouro/ouro.symbols"

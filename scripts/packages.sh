@@ -146,7 +146,9 @@ conda_packages() {
     echo "Install micromamba, which is needed to get $* from conda-forge." >&2
     return 1
   fi
-  micromamba create --quiet --yes --prefix "$folder" --channel conda-forge "$@" && touch "$folder/complete"
+  micromamba create --quiet --yes --prefix "$folder" --channel conda-forge "$@" ||
+    { echo "micromamba could not install $* from conda-forge." >&2 && return 1; }
+  touch "$folder/complete"
 }
 
 # Of "package reason" lines on standard input, those that are not installed.

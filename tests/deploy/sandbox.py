@@ -160,7 +160,7 @@ class Root:
         """Lets the scripts install the toolchain. With the returned variables, they trust what this machine does."""
         shutil.copy(micromamba(), self.file("/usr/local/bin"))
         self.write("/etc/host-ca.crt", pathlib.Path("/etc/ssl/certs/ca-certificates.crt").read_text())
-        return dict.fromkeys(("SSL_CERT_FILE", "PIP_CERT", "CONDA_SSL_VERIFY"), "/etc/host-ca.crt")
+        return dict.fromkeys(("SSL_CERT_FILE", "PIP_CERT", "MAMBA_SSL_VERIFY"), "/etc/host-ca.crt")
 
     def add_repository(self, owner):
         """Creates /srv/ouro.git with the checkout's last commit."""

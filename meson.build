@@ -81,7 +81,14 @@ wrapped = ['default_library=static', 'warning_level=0', 'werror=false']
 # Only glibc, OpenSSL and libcurl stay shared, so that one program runs on several distributions. Where
 # the system has no static archive of a library, Meson takes the shared one. Sanitizers need shared runtimes.
 linked_in = {'static': get_option('b_sanitize') == 'none' and not meson.is_subproject()}
-boost = dependency('boost', version: '>=1.81').as_system()
+boost = dependency('boost', version: '>=1.81', include_type: 'system', required: false)
+# Meson finds Boost only beside one of its compiled libraries, and Ouro needs only the headers.
+if not boost.found()
+  if not compiler.compiles('#include <boost/version.hpp>\nstatic_assert(BOOST_VERSION >= 108100);', name: 'Boost 1.81')
+    error('Ouro needs the headers of Boost 1.81 or later.')
+  endif
+  boost = declare_dependency(compile_args: '-DBOOST_ALL_NO_LIB')
+endif
 threads = dependency('threads')
 xxhash = dependency('libxxhash', default_options: wrapped + ['cli=false'], kwargs: linked_in)
 lz4 = dependency('liblz4', default_options: wrapped, kwargs: linked_in)

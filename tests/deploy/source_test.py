@@ -19,7 +19,7 @@ class Source(unittest.TestCase):
     def setUpClass(cls):
         root = Root(sandbox.debian())
         root.mount(CHECKOUT / "scripts", "/mnt", read_only=True)
-        root.install("git", "curl")
+        root.install("git", "curl", "python3")  # the last runs the README's examples
         root.shell('. /mnt/packages.sh; build_packages "$(system_name)" | ensure_packages')
         root.shell("useradd --create-home builder")
         root.add_repository("builder")

@@ -43,7 +43,9 @@ void use_warnings(const std::string& node, const std::string& security) {
                              .attempt_timeout = 30s,
                              .token_file = security + "/admin.token"};
   options.log = [&warnings](sdk::LogLevel level, std::string_view message) {
-    if (level == sdk::LogLevel::warning && message.contains("cpp7-unused")) ++warnings;
+    // NOLINTNEXTLINE(readability-container-contains): the released program is C++20
+    if (level == sdk::LogLevel::warning && message.find("cpp7-unused") != std::string_view::npos)
+      ++warnings;
   };
   const sdk::Client client = sdk::Client::open(options).value().with_timeout(120s);
   const auto scan = [&client] { expect(!client.bucket("cpp7-unused").scan().next().value()); };

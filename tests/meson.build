@@ -1,6 +1,7 @@
 # FAST_COMPILE reports an unexpected exception per test case instead of per assertion.
 catch2 = declare_dependency(dependencies: dependency('catch2-with-main', 'catch2'),
-  compile_args: '-DCATCH_CONFIG_FAST_COMPILE')
+  # clang reports the __COUNTER__ in Catch2's macros as an extension.
+  compile_args: ['-DCATCH_CONFIG_FAST_COMPILE', compiler.get_supported_arguments('-Wno-c2y-extensions')])
 # It is linked first, so at -O0 its copies of std::string's functions would slow down every test.
 catch_main = static_library('catch_main', 'support/catch_main.cpp', dependencies: catch2,
   override_options: tier_options['cold'])

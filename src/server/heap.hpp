@@ -21,7 +21,7 @@ class HeapTrimmer {
   void tick();
 
  private:
-  std::size_t idle_ticks_ = 0;
+  [[maybe_unused]] std::size_t idle_ticks_ = 0;
 };
 
 }  // namespace ouro::server

@@ -13,6 +13,7 @@
 #include <chrono>
 #include <map>
 #include <numeric>
+#include <span>
 #include <utility>
 
 namespace ouro::kv {
@@ -340,7 +341,8 @@ Task<void> ClientFeed::deliver_values() {
       // A value may have grown since its change was found.
       if (!found || (!events.empty() && value_bytes_of(*found) > room)) co_return;
       room -= std::min(room, value_bytes_of(*found));
-      const std::string& key = backlog_.peek(1, 0).front().key;
+      const std::span<const ValueBacklog::Entry> first = backlog_.peek(1, 0);
+      const std::string& key = first.front().key;
       events.push_back(request_.records ? event_with_record(key, *found)
                                         : event_with_values(key, *std::move(found)));
       backlog_.pop();

@@ -24,8 +24,8 @@ std::optional<ApiError> check_local_key(const cluster::TableDefinition& table,
         "LocalSecondaryIndex");
   if (index.key.sort().empty())
     return invalid_parameter("Index KeySchema does not have a range key for index: " + index.name);
-  const std::string& of_index = index.key.partition().front().name;
-  const std::string& of_table = table.key.partition().front().name;
+  const std::string& of_index = index.key.attributes.front().name;
+  const std::string& of_table = table.key.attributes.front().name;
   if (of_index == of_table) return std::nullopt;
   return invalid_parameter(
       "Index KeySchema does not have the same leading hash key as table KeySchema for index: " +

@@ -88,7 +88,7 @@ def maven_jars(project: str) -> pathlib.Path:
                 sys.exit(f"{project} is missing, and installing it needs Maven")
             shutil.rmtree(folder, ignore_errors=True)
             subprocess.run(["mvn", "--batch-mode", "--quiet", "--file", str(pom), f"-DoutputDirectory={folder}",
-                            "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies",
+                            "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies",
                             "-DincludeScope=runtime"], stdout=sys.stderr, check=True)
             shutil.copy(pom, folder)
     return folder

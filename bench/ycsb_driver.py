@@ -85,8 +85,8 @@ def version() -> str:
 
 
 def compile_bindings(classes: pathlib.Path) -> None:
-    subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{install()}/*", "-d", str(classes),
-                    *map(str, (ROOT / "bench/ycsb").glob("*.java"))], check=True)
+    subprocess.run(["javac", "--release", "25", "-J-XX:TieredStopAtLevel=1", "-cp", f"{install()}/*",
+                    "-d", str(classes), *map(str, (ROOT / "bench/ycsb").glob("*.java"))], check=True)
 
 
 @contextlib.contextmanager

@@ -94,11 +94,10 @@ report_packages() {
   command -v npm >/dev/null || printf '%s\n' "nodejs runs dynalite" "npm fetches it"
 }
 
-# The same for its sections with Cassandra, which runs on no JDK later than 17.
+# The same for its sections with Cassandra, which runs on no JDK later than 17. YCSB runs on the machine's JDK 25.
 java_packages() {
   echo "libjemalloc2 is the allocator that Cassandra recommends"
   echo "openjdk-17-jre-headless runs Cassandra"
-  command -v javac >/dev/null || echo "default-jdk-headless runs YCSB"
   command -v mvn >/dev/null || echo "maven fetches them"
 }
 

@@ -20,6 +20,7 @@ PEER = "cassandra"
 COLUMNS = {"ouro": "Ouro", "unsloppy": "Ouro, `sloppy=false`", PEER: "Cassandra"}
 # Not Debian 12's 3.25, which gives the stream of a request that timed out to the next request.
 DRIVER = Peer("Cassandra's Python driver", "cassandra-driver", "cassandra/cluster.py",
+              'echo "libev-dev builds the driver, which has no wheel for this Python" | ensure_packages; '
               'python3 -m pip install --quiet --target "$1" cassandra-driver==3.30.1')
 FAULT_TITLES = {"kill": "Killed node", "freeze": "Frozen node", "slow": "Slow node", "split": "Split cluster"}
 ANOMALY_TITLES = {Anomaly.STALE_READ: "Stale reads", Anomaly.STALE_SIBLING: "Reads with a replaced value as a sibling",

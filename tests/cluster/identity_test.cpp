@@ -108,6 +108,19 @@ TEST_CASE("each feature level moves the identity for good to a format that older
   CHECK(format() == 9);
 }
 
+TEST_CASE("the error for an identity of a later release advises the release that last ran") {
+  sim::FileSystem disk(1);
+  settle(disk);
+  Database meta(disk);
+  Identity later = us;
+  later.guard = 200;
+  REQUIRE(meta.db->commit_sync(identity_update(system, later, 8), engine::Durability::disk));
+  const auto read = read_identity(*meta.db, system);
+  REQUIRE_FALSE(read.has_value());
+  CHECK(read.error().code == ErrorCode::unsupported);
+  CHECK(read.error().message.ends_with("start the release of ouro that last ran on it"));
+}
+
 TEST_CASE("a directory belongs to one node for ever") {
   sim::FileSystem disk(1);
   settle(disk);

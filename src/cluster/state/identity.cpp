@@ -48,11 +48,11 @@ Result<Identity> decode(std::string_view bytes) {
   Reader reader(bytes);
   const auto version = reader.fixed<std::uint8_t>();
   if (reader.ok() && (version < identity_format || version > identity_format_max))
-    return Error{ErrorCode::unsupported,
-                 "the data directory's identity has format " + std::to_string(version) +
-                     " and this build reads " + std::to_string(identity_format) + " to " +
-                     std::to_string(identity_format_max) +
-                     ": start the version of ouro that created it, or choose another --data-dir"};
+    return Error{ErrorCode::unsupported, "the data directory's identity has format " +
+                                             std::to_string(version) + " and this build reads " +
+                                             std::to_string(identity_format) + " to " +
+                                             std::to_string(identity_format_max) +
+                                             ": start the release of ouro that last ran on it"};
   Identity identity;
   if (version > founded_identity_format) identity.guard = version;
   identity.cluster = reader.fixed<std::uint64_t>();

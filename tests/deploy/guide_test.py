@@ -4,8 +4,10 @@
 The code blocks run as they are printed, with the real ssh, scp and HAProxy.
 """
 import json
+import os
 import pathlib
 import re
+import shutil
 
 import sandbox
 from machine import MachineTest
@@ -33,7 +35,11 @@ def previous_package():
     build = ["env", "--unset=OURO_RELEASE_0_7_0_BINARY", sandbox.CHECKOUT / "tests/compat/build_release.sh", "0.7.0"]
     binary = pathlib.Path(run(*build).stdout.strip())
     output = sandbox.new_directory("previous")
-    run(binary.parent / "source/scripts/package", "--binary", binary, "--output", output)
+    # The script asks c++ for the runtime whose license it ships, so that must be the release's compiler.
+    compilers = sandbox.new_directory("compilers")
+    (compilers / "c++").symlink_to(shutil.which("g++-12"))
+    run("env", f"PATH={compilers}:{os.environ['PATH']}",
+        binary.parent / "source/scripts/package", "--binary", binary, "--output", output)
     return next(output.glob("*.deb"))
 
 

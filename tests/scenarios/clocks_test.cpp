@@ -8,9 +8,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// After this long without a step, nodes drop what has expired.
-constexpr Duration until_steady = 130s;
-
 SimClusterOptions one_or_three(std::uint64_t seed) { return {.nodes = seed % 2 == 0 ? 1U : 3U}; }
 
 void step(Stage& s, NodeId node, Duration by) { s.world.machine(node).wall().jump(by); }

@@ -171,10 +171,13 @@ TEST_CASE("a value that ends at its time takes with it what it won against", "[S
     REQUIRE(s.put(tie.other, "k", "long"));
     tie.end();
     const Values winner = s.agreed("k");
-    s.pass(70s);
-    for (int i = 0; i < 3; ++i)
-      for (const NodeId node : s.nodes())
-        CHECK(s.read(node, "k") == (winner == Values{"short"} ? Values{} : Values{"long"}));
+    // The expired value is first hidden, and dropped only when the time is steady.
+    for (const Duration wait : {Duration(70s), until_steady}) {
+      s.pass(wait);
+      for (int i = 0; i < 3; ++i)
+        for (const NodeId node : s.nodes())
+          CHECK(s.read(node, "k") == (winner == Values{"short"} ? Values{} : Values{"long"}));
+    }
   });
 }
 

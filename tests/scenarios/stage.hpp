@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <chrono>
 #include <functional>
 #include <optional>
 #include <set>
@@ -15,6 +16,9 @@
 #include <vector>
 
 namespace ouro::node {
+
+/// After this long without a step of the clocks, nodes drop what has expired.
+constexpr Duration until_steady = std::chrono::seconds(130);
 
 /// Plays a scenario on one seed after the other, and names the one that fails.
 void play(const std::function<void(std::uint64_t seed)>& scenario);

@@ -143,7 +143,7 @@ TEST_CASE("who asks why a key is gone takes no expired value away") {
   put.ttl_seconds = 5;
   auto task = t.cluster.put(t.owners.front(), std::move(put), 5s);
   REQUIRE((*sim::run(t.cluster.scheduler(), sim::outside, std::move(task), 10s))->has_value());
-  t.pass(10s);
+  t.pass(GENERATE(10s, 130s));  // a read would drop the value only when the time is steady
   for (const NodeId node : t.cluster.serving()) {
     const json report = t.report(node);
     CAPTURE(report.dump());

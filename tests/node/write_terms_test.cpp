@@ -336,7 +336,8 @@ TEST_CASE("a retry finds its own write behind a later value that has expired") {
   brief.ttl_seconds = 1;
   const auto first = three.put(n1, put);
   REQUIRE((first && three.put(n2, brief)));
-  three.world.scheduler().run_for(5s);
+  // The expired value is first hidden, and dropped only when the time is steady.
+  three.world.scheduler().run_for(GENERATE(5s, 130s));
   REQUIRE(three.values(n3, 3).empty());
   const auto again = three.put(n3, put);
   REQUIRE(again.has_value());

@@ -7,7 +7,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <chrono>
 #include <functional>
 #include <optional>
 #include <set>

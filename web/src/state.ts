@@ -87,7 +87,7 @@ function setFollowing(wanted: boolean): void {
   stream = wanted && streaming ? openStream(identity.value.token_id ?? '', take, whole) : null;
   stream?.refresh();
   if (!wanted) return;
-  // What happened before the page was opened; nodes that do not remember it are no trouble.
+  // What happened before the page was opened. Without it, the charts start empty.
   get<History>(`/v1/history?step=1&series=${drawn}`).then((history) => {
     const since = live.value.moments;
     const before = remembered(history).filter(({ at }) => !since.length || at < since[0].at);

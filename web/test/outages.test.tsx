@@ -43,11 +43,11 @@ it('the overview leads with the verdict of a critical outage, and its advice com
   const ring = inventedRing(3, 256);
   ring.nodes[1].reachable = ring.nodes[2].reachable = false;
   const overview = overviewOf(ring);
-  overview.health.sentence = 'The headline of an older node.';
+  overview.health.sentence = 'Not the headline.';
   overview.advice = [{ severity: 'critical', code: 'node_down', text: 'start them', fix: '' }];
   live.value = { ...nothing, overview };
   render(<Overview />, root);
-  expect(texts('h1')).toEqual([`${overview.replication?.sentence} View n2`]);
+  expect(texts('h1')).toEqual([`${overview.replication.sentence} View n2`]);
   expect(texts('h1 + .advice')).toEqual(['start them']);
 });
 

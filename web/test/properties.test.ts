@@ -1,26 +1,20 @@
 import { expect, it } from 'vitest';
 import { answerWith } from '../src/api/client';
-import { effectiveEdits, patchBody, requestBody } from '../src/model/properties';
+import { effectiveEdits, patchBody } from '../src/model/properties';
 import { saveUser } from '../src/views/access/Users';
 
-const bucket = { name: 'b', configured: true, n: 3, w: 3, conflict: 'lww', ttl: 60, later_property: 1 };
+const bucket = { name: 'b', configured: true, n: 3, w: 3, conflict: 'lww', ttl: 60 };
 
-it('an edit keeps all other properties, also unknown ones', () => {
-  expect(requestBody(bucket, { ttl: '2h', watch: 'true', placement: '0', w: 'quorum' })).toEqual({ ...bucket, ttl: 7200, watch: true, placement: '0', w: 'quorum' });
+it('an edit has the type of its property', () => {
+  expect(patchBody(bucket, { ttl: '2h', watch: 'true', placement: '0', w: 'quorum' })).toEqual({ ttl: 7200, watch: true, placement: '0', w: 'quorum' });
 });
 
 it('a bucket without properties of its own sends only the edits', () => {
-  expect(requestBody({ ...bucket, configured: false }, { conflict: 'strong', shards: '4' })).toEqual({ conflict: 'strong', shards: 4 });
-});
-
-it('properties that an edit excludes are left out', () => {
-  expect(requestBody(bucket, { conflict: 'strong' })).not.toHaveProperty('w');
-  expect(requestBody(bucket, { type: 'set' })).not.toHaveProperty('conflict');
-  expect(requestBody({ ...bucket, regions: '' }, { regions: 'eu:3,us:2' })).not.toHaveProperty('n');
+  expect(patchBody({ ...bucket, configured: false }, { conflict: 'strong', shards: '4', w: '2' })).toEqual({ conflict: 'strong', shards: 4 });
 });
 
 it.each(['', '-1', '1.5', '1w'])('the TTL "%s" does not become a number', (ttl) => {
-  expect(requestBody(bucket, { ttl }).ttl).toBe(ttl);
+  expect(patchBody(bucket, { ttl }).ttl).toBe(ttl);
 });
 
 it('a patch has only the edits, and resets what they exclude', () => {
@@ -28,13 +22,10 @@ it('a patch has only the edits, and resets what they exclude', () => {
   expect(patchBody(bucket, { type: 'set' })).toEqual({ type: 'set', conflict: null, require_context: null });
 });
 
-it.each([
-  [{ 'Accept-Patch': 'application/merge-patch+json' }, 'PATCH {"rate_limit":null}'],
-  [{}, 'PUT {"roles":["r"],"byte_rate_limit":9}'],
-])('a user is patched if the cluster can (%j)', async (headers, expected) => {
-  answerWith(async (_path, init) => Response.json(`${init?.method} ${init?.body}`, { headers }));
+it('a user is patched with the changed fields', async () => {
+  answerWith(async (_path, init) => Response.json(`${init?.method} ${init?.body}`));
   const user = { name: 'ann', roles: ['r'], byte_rate_limit: 9 };
-  expect(await saveUser({ ...user, rate_limit: 5 }, user)).toBe(expected);
+  expect(await saveUser({ ...user, rate_limit: 5 }, user)).toBe('PATCH {"rate_limit":null}');
 });
 
 it('hidden and unchanged fields are no edits', () => {

@@ -154,7 +154,7 @@ it('the page shows the types of buckets, and sets that of an empty one without l
   await press('Edit properties');
   await fill('#property-type', 'counter', 'change');
   await press('Save properties');
-  await vi.waitFor(() => expect(requests()[1]).toBe('PUT /v1/buckets/new {"name":"new","configured":true,"ttl":60,"type":"counter"}'));
+  await vi.waitFor(() => expect(requests()[1]).toBe('PATCH /v1/buckets/new {"conflict":null,"require_context":null,"type":"counter"}'));
   place.value = { view: 'data', query: { bucket: 'tags' } };
   await vi.waitFor(() => expect(texts('[aria-label="Keys of tags"] tr > *')).toEqual(['Key', 'Preview', 'post', '']));
   expect(root.querySelector('select')).toBeNull();

@@ -2,7 +2,7 @@ import { render } from 'preact';
 import { expect, it, vi } from 'vitest';
 import { answerWith } from '../src/api/client';
 import type { Bucket } from '../src/api/types';
-import { requestBody } from '../src/model/properties';
+import { patchBody } from '../src/model/properties';
 import { Usage } from '../src/views/Usage';
 
 it('usage shows how full a bucket is, and names users as text', async () => {
@@ -15,6 +15,6 @@ it('usage shows how full a bucket is, and names users as text', async () => {
 });
 
 it('a quota takes a unit, and an empty field removes it', () => {
-  const quota = (text: string) => requestBody({ name: 'b' } as Bucket, { quota: text }).quota;
+  const quota = (text: string) => patchBody({ name: 'b' } as Bucket, { quota: text }).quota;
   expect(['500', '2MB', '1 GiB', '', 'much'].map(quota)).toEqual([500, 2e6, 2 ** 30, 0, 'much']);
 });

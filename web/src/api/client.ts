@@ -19,9 +19,9 @@ export class Problem extends Error {
     super(detail);
   }
 
-  /** The node is older than the page's view, or was built without it. */
+  /** The route does not exist, as in the invented cluster of `?demo`. */
   get absent(): boolean {
-    return this.code === 'no_such_route' || this.code === 'method_not_allowed' || this.status === 501;
+    return this.code === 'no_such_route';
   }
 }
 
@@ -94,12 +94,6 @@ export const put = async <T>(path: string, body: unknown): Promise<T> =>
 
 export const patch = async <T>(path: string, body: unknown): Promise<T> =>
   json<T>(await send(path, { method: 'PATCH', headers: { 'Content-Type': 'application/merge-patch+json' }, body: JSON.stringify(body) }));
-
-/** Reads a bucket or a user. `patchable` is false in an older cluster, whose PUT can undo a concurrent change. */
-export async function getForEdit<T>(path: string): Promise<{ present: T; patchable: boolean }> {
-  const response = await send(path);
-  return { present: await json<T>(response), patchable: response.headers.has('Accept-Patch') };
-}
 
 export const del = async <T>(path: string): Promise<T> => json<T>(await send(path, { method: 'DELETE' }));
 

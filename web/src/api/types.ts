@@ -181,7 +181,7 @@ export interface Transfers {
   remaining: {
     arcs: number;
     bytes: number | null;
-    total_bytes?: number | null;
+    total_bytes: number | null;
     seconds: number | null;
     stalled?: boolean;
     nodes: { node: string; arcs: number; bytes: number | null; stalled?: boolean }[];
@@ -325,8 +325,7 @@ export interface Overview {
   health: { status: 'healthy' | 'degraded' | 'critical'; sentence: string };
   arcs: ArcCounts;
   nodes: OverviewNode[];
-  /** Absent if a load balancer chose a node older than 0.7.0. */
-  replication?: Verdict & { arcs: Partitions; shards: Record<string, Partitions> };
+  replication: Verdict & { arcs: Partitions; shards: Record<string, Partitions> };
   read_repairs?: number;
   hints?: { count: number; bytes: number; oldest_seconds: number; paused?: boolean; targets: Record<string, { count: number; bytes: number; remaining_seconds?: number }> };
   transfers?: { change?: string; total_arcs?: number; arcs: number; bytes: number | null; remaining_bytes?: number | null; remaining_seconds?: number | null; stalled?: boolean };

@@ -83,18 +83,6 @@ function valueOf({ name, text: isText }: Property, text: string): string | numbe
 export function patchBody(present: Bucket, edits: Edits): Record<string, unknown> {
   const applicable = propertiesOf(present, edits);
   const excluded = present.configured ? propertiesOf(present).filter((property) => !applicable.includes(property) && !property.only?.includes('strong')) : [];
-  return { ...Object.fromEntries(excluded.map(({ name }) => [name, null])), ...requestBody({ ...present, configured: false }, edits) };
-}
-
-/** The body of the PUT. That resets omitted properties to the defaults, so a configured bucket sends all that apply. */
-export function requestBody(present: Bucket, edits: Edits): Record<string, unknown> {
-  const body: Record<string, unknown> = present.configured ? { ...present } : {};
-  const applicable = propertiesOf(present, edits);
-  // The node derives n from the regions.
-  if ('regions' in edits) delete body.n;
-  for (const property of properties) {
-    if (!applicable.includes(property)) delete body[property.name];
-    else if (property.name in edits) body[property.name] = valueOf(property, edits[property.name]);
-  }
-  return body;
+  const edited = applicable.filter(({ name }) => name in edits);
+  return Object.fromEntries([...excluded.map(({ name }) => [name, null]), ...edited.map((property) => [property.name, valueOf(property, edits[property.name])])]);
 }

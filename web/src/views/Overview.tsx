@@ -66,7 +66,7 @@ export function Arcs({ document }: { document: Document }) {
   regions.sort((a, b) => Number(b.name === own) - Number(a.name === own));
   return (
     <div class="arcs">
-      {!byRegion ? <Counts up={document.arcs} verdict={document.replication?.arcs} /> : regions.map(({ name, arcs }) => (
+      {!byRegion ? <Counts up={document.arcs} verdict={document.replication.arcs} /> : regions.map(({ name, arcs }) => (
         <Counts key={name} up={arcs} title={name === own ? `In ${name}, this node's region` : `In ${name}, as seen from ${own ?? document.self}`} />
       ))}
       <p class="quiet">The keys are divided into {count(document.arcs.total)} partitions, called arcs.</p>
@@ -215,7 +215,7 @@ export function Overview() {
     <div class={regions.length > 1 ? 'overview with-regions' : 'overview'}>
       <div class="lead">
         <h1 class={`sentence ${health.status}`} aria-live="polite">
-          {(replication ?? health).sentence.split(/(?<=\.) /).map((sentence) => <><span>{sentence}</span> </>)}{(worst || replication?.state !== 'full') && health.status !== 'healthy' && <a href={worst ? href('nodes', { node: worst.name }) : href('ring', { by: 'state' })}>{worst ? `View ${worst.name}` : 'View arcs'}</a>}
+          {replication.sentence.split(/(?<=\.) /).map((sentence) => <><span>{sentence}</span> </>)}{(worst || replication.state !== 'full') && health.status !== 'healthy' && <a href={worst ? href('nodes', { node: worst.name }) : href('ring', { by: 'state' })}>{worst ? `View ${worst.name}` : 'View arcs'}</a>}
         </h1>
         <Advisor advice={advice} />
         {failed > 0 && <p class="say"><Sign mood="bad">{rate(failed)} requests per second are failing.</Sign></p>}

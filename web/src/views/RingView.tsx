@@ -101,7 +101,7 @@ function Whole({ document, region, regions, located, tools }: { document: RingDo
 
   return (
     <div class="ring-view">
-      <Headline verdict={overview.value?.replication?.arcs}>
+      <Headline verdict={overview.value?.replication.arcs}>
         <RepairProgress overview={overview.value}><WorstShards replication={overview.value?.replication} /></RepairProgress>
       </Headline>
       <div class="tools">

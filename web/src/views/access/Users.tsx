@@ -1,17 +1,17 @@
 // Users and their roles.
 
 import { useState } from 'preact/hooks';
-import { del, getForEdit, patch, put } from '../../api/client';
+import { del, patch, put } from '../../api/client';
 import { bytes } from '../../model/format';
 import { Act, Panel, Sign, Table } from '../../parts/basic';
 import { mayWrite } from '../../state';
 import { Checks } from './Checks';
 import { authPath, isAddressable, type Apply, type Role, type User } from './types';
 
-/** Sends only the changed fields if the cluster can patch. `before` has no name for a new user. */
+/** Sends only the changed fields. `before` has no name for a new user. */
 export async function saveUser(before: User, { name, ...fields }: User): Promise<unknown> {
   const path = authPath('users', name);
-  if (!before.name || !(await getForEdit(path)).patchable) return put(path, fields);
+  if (!before.name) return put(path, fields);
   const changed = (['roles', 'rate_limit', 'byte_rate_limit'] as const).filter((field) => String(fields[field]) !== String(before[field]));
   return patch(path, Object.fromEntries(changed.map((field) => [field, fields[field] ?? null])));
 }

@@ -2,9 +2,9 @@
 
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { bucketPath, getForEdit, patch, problemOf, put, send } from '../../api/client';
+import { bucketPath, get, patch, problemOf, send } from '../../api/client';
 import type { Bucket, BucketSize } from '../../api/types';
-import { effectiveEdits, fieldText, patchBody, propertiesOf, requestBody, type Edits, type Property } from '../../model/properties';
+import { effectiveEdits, fieldText, patchBody, propertiesOf, type Edits, type Property } from '../../model/properties';
 import { operands } from '../../model/shell';
 import { Act, Command, Sign } from '../../parts/basic';
 import { useEditing } from '../../parts/editing';
@@ -53,12 +53,12 @@ export function BucketForm({ bucket, onSaved, onCancel }: Props): JSX.Element {
   const shown = warned.change === change ? warned.warnings : [];
   const save = async (confirmed: boolean) => {
     const path = bucketPath('/v1/buckets', name);
-    const { present, patchable } = await getForEdit<Bucket>(path);
+    const present = await get<Bucket>(path);
     if (creates && (present.configured || await hasKeys(path))) throw new Error(`bucket ${name} already exists: open it to edit its properties`);
-    const [write, body] = patchable ? [patch, patchBody(present, edits)] : [put, requestBody(present, edits)];
-    const { warnings } = confirmed ? { warnings: [] } : await write<{ warnings: string[] }>(`${path}?dry_run=warnings`, body);
+    const body = patchBody(present, edits);
+    const { warnings } = confirmed ? { warnings: [] } : await patch<{ warnings: string[] }>(`${path}?dry_run=warnings`, body);
     if (warnings.length) return setWarned({ change, warnings });
-    await write(path, body);
+    await patch(path, body);
     unsaved.value = false;
     onSaved(name);
   };

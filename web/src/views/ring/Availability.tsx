@@ -15,7 +15,7 @@ const moods: Record<Verdict['state'] | ReplicaState, Mood> = {
 export const ReplicaSign = ({ state }: { state: ReplicaState }): JSX.Element => <Sign mood={state === 'down' ? 'bad' : moods[state]}>{state}</Sign>;
 
 /** The headline of the arcs must not hide a strong bucket that is unavailable, or in a worse state than they are. */
-export function WorstShards({ replication }: Pick<Overview, 'replication'>): JSX.Element | null {
+export function WorstShards({ replication }: Partial<Pick<Overview, 'replication'>>): JSX.Element | null {
   if (!replication || (replication.state === replication.arcs.state && replication.state !== 'unavailable')) return null;
   const [first, ...more] = Object.entries(replication.shards).filter(([, { state }]) => state === replication.state);
   if (!first) return null;

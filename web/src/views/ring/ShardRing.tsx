@@ -62,7 +62,7 @@ export function ShardRing({ document, bucket, located, tools }: { document: Ring
   const model = clusterModel(document);
   const failed = (overview.value?.nodes ?? []).filter(isDown).map(({ name }) => name);
   const down = [...failed, ...pretended];
-  const verdict = new Map(Object.entries(overview.value?.replication?.shards ?? {})).get(bucket);
+  const verdict = new Map(Object.entries(overview.value?.replication.shards ?? {})).get(bucket);
   const stateOf = replicaStates(verdict, down);
   const voterState = (at: number, node: number) => (node < 0 ? 'down' : stateOf(shards[at].shard, model.nodes[node]));
   const voters = shards.map((shard) => shardVoters(shard, model.nodes));

@@ -50,16 +50,15 @@ struct ReportedBucket {
 struct ClusterInfo {
   std::uint64_t id = 0;
   WallTime time = 0;
-  std::uint64_t era = 0;  ///< The highest issued to a strong bucket.
-  unsigned nodes = 1;     ///< That own data, in the first region.
-  unsigned feature_level = 2;
-  std::vector<std::string> unreachable{};    ///< Members that are not declared lost.
-  std::uint64_t founding = 0;                ///< 0: the node does not report it.
-  TimeState time_state = TimeState::steady;  ///< Also if the node does not report it.
-  unsigned nodes_down = 0;                   ///< Of `nodes`.
-  std::vector<RegionInfo> regions{};         ///< The first region comes first. Empty: it has none.
+  std::uint64_t era = 0;                   ///< The highest issued to a strong bucket.
+  unsigned nodes = 1;                      ///< That own data, in the first region.
+  std::vector<std::string> unreachable{};  ///< Members that are not declared lost.
+  std::uint64_t founding = 0;
+  TimeState time_state = TimeState::steady;
+  unsigned nodes_down = 0;            ///< Of `nodes`.
+  std::vector<RegionInfo> regions{};  ///< The first region comes first. Empty: it has none.
   std::vector<RestoreInfo> restores{};
-  std::uint64_t epoch = 0;  ///< Of the metadata. 0: the node does not report it.
+  std::uint64_t epoch = 0;  ///< Of the metadata.
   std::optional<LastRestore> last_restore{};
   /// Such as "eu:3,us:3", for the eventual buckets that have no regions and `default_n`. May be
   /// empty.
@@ -67,10 +66,10 @@ struct ClusterInfo {
   unsigned default_n = 0;
   std::vector<std::string> history_buckets{};  ///< Those that set `history`, in order.
   RecordedBackups backups{};
-  std::map<std::string, ReportedBucket> followed{};  ///< Empty before release 0.7.0.
+  std::map<std::string, ReportedBucket> followed{};
   bool awaits_follower = false;        ///< Writes are stopped until the follower has saved them.
   bool has_follower = false;           ///< One has reported, and `followed` has all its buckets.
-  std::vector<RecordedLoss> losses{};  ///< Oldest first. Empty before release 0.8.0.
+  std::vector<RecordedLoss> losses{};  ///< Oldest first.
 
   /// False if the two are known to describe different clusters.
   bool may_be(const ClusterInfo& other) const {
@@ -106,16 +105,16 @@ struct PageRequest {
   TokenRange range{};  ///< The whole ring for a strong bucket.
   std::size_t limit = 10'000;
   std::string cursor{};
-  bool leased = false;  ///< Include the keys that are attached to leases. Needs feature level 3.
+  bool leased = false;  ///< Include the keys that are attached to leases.
   bool local = false;   ///< One region with a read quorum is enough. Needs a cluster with regions.
   /// If not empty, these ordinary buckets are read in one pass instead of `bucket`, and the page
-  /// has RecordPage::buckets with valid indexes. Their names ascend. Needs feature level 4.
+  /// has RecordPage::buckets with valid indexes. Their names ascend.
   std::vector<BucketGeneration> buckets{};
-  /// Fail with `exists` if a restore has taken locks after this epoch. Needs feature level 4.
+  /// Fail with `exists` if a restore has taken locks after this epoch.
   std::optional<std::uint64_t> since{};
-  /// Only the keys of an ordinary bucket whose writes a read can miss. Needs feature level 5.
+  /// Only the keys of an ordinary bucket whose writes a read can miss.
   bool pending = false;
-  /// False: the pages of a strong bucket are not of one cut, which cannot be lost. Needs level 6.
+  /// False: the pages of a strong bucket are not of one cut, which cannot be lost.
   bool snapshot = true;
 };
 
@@ -125,10 +124,10 @@ struct RecordBatch {
   std::string_view records{};
   bool repeated = false;         ///< Some of the keys may have been written already.
   bool append = false;           ///< The values become siblings of those that their keys have.
-  bool remove = false;           ///< The keys are deleted. Needs feature level 3.
+  bool remove = false;           ///< The keys are deleted.
   std::uint64_t restore_id = 0;  ///< RestoreJournal::restore_id in a bucket of counters, or 0.
   /// The restore that has locked the keys, or 0. The write fails with `exists` if that restore has
-  /// lost them, or without records if it has lost the bucket. Needs feature level 4.
+  /// lost them, or without records if it has lost the bucket.
   std::uint64_t lock = 0;
 };
 
@@ -163,6 +162,7 @@ class Cluster {
  public:
   virtual ~Cluster() = default;
 
+  /// Error unsupported if the cluster is below feature_level_base. Every operation begins with it.
   virtual Result<ClusterInfo> info() = 0;
   /// Whether any node that responds encrypts its files.
   virtual Result<bool> encrypts_at_rest() = 0;
@@ -173,8 +173,7 @@ class Cluster {
   /// Users and roles, as JSON.
   virtual Result<std::string> export_access() = 0;
   virtual Result<Caller> caller() = 0;
-  /// The first error that these steps would meet, with the bucket's name. Changes nothing. Succeeds
-  /// if the node's release cannot check that.
+  /// The first error that these steps would meet, with the bucket's name. Changes nothing.
   virtual Status check_configure(std::span<const ConfigureStep> steps) = 0;
 
   virtual Status import_access(const std::string& access) = 0;
@@ -183,31 +182,30 @@ class Cluster {
   virtual Status configure(const std::string& bucket, const std::string& properties) = 0;
   /// Deletes all keys. Succeeds if there is no such bucket.
   virtual Status drop(const std::string& bucket, bool keep_properties) = 0;
-  /// Clients cannot use the keys with `prefix` in these buckets, at most 1000, until unlock(). This
-  /// and the next two need feature level 4.
+  /// Clients cannot use the keys with `prefix` in these buckets, at most 1000, until unlock().
   virtual Status lock(std::uint64_t restore, const std::string& prefix,
                       std::span<const std::string> buckets) = 0;
   virtual Status unlock(std::uint64_t restore) = 0;
   /// drop() and configure() in one step, of a bucket that `restore` has locked as a whole.
   virtual Status replace(std::uint64_t restore, const std::string& bucket,
                          const std::string& properties) = 0;
-  /// This and the next two need feature level 4. `definition` is JSON.
+  /// `definition` is JSON.
   virtual Status create_index(const std::string& bucket, const std::string& name,
                               const std::string& definition) = 0;
   /// "building", "ready" or "failed".
   virtual Result<std::string> index_state(const std::string& bucket, const std::string& name) = 0;
   /// Succeeds if there is no such index.
   virtual Status drop_index(const std::string& bucket, const std::string& name) = 0;
-  /// Repeat it until it returns true. Needs feature level 5.
+  /// Repeat it until it returns true.
   virtual Result<bool> restore_table(const TableRestore& step) = 0;
-  /// Fails with `exists` if another run has taken the conversion over. Needs feature level 6.
+  /// Fails with `exists` if another run has taken the conversion over.
   virtual Result<ConversionState> convert(const ConversionRequest& request) = 0;
   /// Returns how many of the keys were left out because they have expired.
   virtual Result<std::uint64_t> write(const RecordBatch& batch) = 0;
-  /// Writes only the keys that do not exist. This and the next two need feature level 6.
+  /// Writes only the keys that do not exist.
   virtual Result<UnwrittenKeys> write_missing(const RecordBatch& batch) = 0;
   /// `since` is a cursor or "now". Error stale_epoch if the changes after it are no longer kept.
-  /// A strong bucket also takes "@" and the first stamp, from release 0.7.0 on.
+  /// A strong bucket also takes "@" and the first stamp.
   virtual Result<ChangePage> changes(const BucketGeneration& bucket, const std::string& since) = 0;
   virtual Status report_follower(const std::string& destination,
                                  std::span<const FollowedRange> buckets) = 0;

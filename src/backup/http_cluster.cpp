@@ -3,6 +3,7 @@
 #include "backup/environment.hpp"
 #include "backup/format/table_list.hpp"
 #include "base/base64.hpp"
+#include "base/feature.hpp"
 #include "client/rate_limit_wait.hpp"
 #include "client/sdk/transport.hpp"
 #include "runtime/backup_formats.hpp"
@@ -32,7 +33,7 @@ constexpr std::string_view restores_path = "/v1/backup/restores/";
 
 Error error_of(const client::Answer& answer) {
   if (answer.code == "no_such_route")
-    return {ErrorCode::unsupported, "the node's version has no backups; upgrade all nodes first"};
+    return {ErrorCode::unsupported, "the node's release is too old; upgrade all nodes first"};
   ErrorCode code = ErrorCode::io;
   if (answer.retryable || answer.indeterminate || answer.status == 429 ||
       (answer.status >= 502 && answer.status <= 504))
@@ -69,6 +70,20 @@ Result<T> parse_response(const Result<std::string>& response,
   return Error{ErrorCode::io, "cannot parse the response; the server may be another service"};
 }
 
+/// `response` is that of GET /v1/backup. Below the base level, nodes ignore or reject parts of what
+/// the operations send, which could end a restore halfway.
+Status check_feature_level(const Result<std::string>& response) {
+  const Result<unsigned> level = parse_response<unsigned>(response, [](const nlohmann::json& json) {
+    return json.at("feature_level").get<unsigned>();
+  });
+  if (!level) return level.error();
+  if (*level >= feature_level_base) return {};
+  return Error{ErrorCode::unsupported,
+               fmt::format("the cluster is at feature level {}, but this command needs {}; nothing "
+                           "was changed. Upgrade the cluster, or use the command of its release",
+                           *level, feature_level_base)};
+}
+
 ConversionState read_conversion(const nlohmann::json& json) {
   using enum ConversionState::Phase;
   const auto read_bucket = [](const nlohmann::json& bucket) {
@@ -100,18 +115,20 @@ class HttpCluster final : public Cluster {
       : sender_(std::move(sender)), interrupted_(std::move(interrupted)) {}
 
   Result<ClusterInfo> info() override {
-    return parse_response<ClusterInfo>(send("GET", "/v1/backup"), [](const nlohmann::json& json) {
+    const Result<std::string> response = send("GET", "/v1/backup");
+    if (const Status supported = check_feature_level(response); !supported)
+      return supported.error();
+    return parse_response<ClusterInfo>(response, [](const nlohmann::json& json) {
       ClusterInfo info{std::stoull(json.at("cluster").get<std::string>(), nullptr, 16),
                        json.at("time_us"),
                        json.at("era"),
                        json.at("nodes"),
-                       json.at("feature_level"),
                        json.at("unreachable").get<std::vector<std::string>>(),
                        std::stoull(json.value("founding", "0"), nullptr, 16)};
       const std::string time_state = json.value("time_state", "");
       if (time_state == "unconfirmed") info.time_state = TimeState::unconfirmed;
       if (time_state == "stepped") info.time_state = TimeState::stepped;
-      info.nodes_down = json.value("nodes_down", static_cast<unsigned>(info.unreachable.size()));
+      info.nodes_down = json.value("nodes_down", 0U);
       for (const nlohmann::json& region : json.value("regions", nlohmann::json::array()))
         info.regions.push_back({region.at("name"), region.at("nodes"), region.at("nodes_down")});
       for (const nlohmann::json& restore : json.value("restores", nlohmann::json::array()))
@@ -258,8 +275,8 @@ class HttpCluster final : public Cluster {
             reason = fmt::format("bucket {}: {}", json.at("bucket").get<std::string>(), reason);
           return {false, json.at("temporary") == true, reason};
         });
-    if (!verdict && verdict.error().code != ErrorCode::unsupported) return verdict.error();
-    if (!verdict || verdict->possible) return {};
+    if (!verdict) return verdict.error();
+    if (verdict->possible) return {};
     return Error{verdict->temporary ? ErrorCode::busy : ErrorCode::io, verdict->reason};
   }
 

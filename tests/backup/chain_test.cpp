@@ -165,21 +165,6 @@ TEST_CASE("a backup with another key shares nothing with the earlier one") {
   CHECK(world.is_restored());
 }
 
-TEST_CASE("manifests have version 1 below feature level 3, and from then on version 2") {
-  ChainWorld world;
-  for (const unsigned level : {2U, 2U, 3U, 3U}) {
-    world.source.level = level;
-    world.change_some(3);
-    REQUIRE(world.create().has_value());
-    // Release 0.2.0 prunes nothing while it finds a manifest of a later version.
-    CHECK(world.store.objects[world.store.names("manifests/").back()].bytes[8] ==
-          (level == 2 ? 1 : 2));
-    if (level == 2) CHECK(world.longest_chain() == 0);
-  }
-  CHECK(world.longest_chain() == 1);
-  CHECK(world.problems().empty());
-}
-
 TEST_CASE("a backup neither resumes nor finishes across a rebuild of its cluster") {
   BackupWorld world;
   world.environment.fault = [&world](const std::string&) {

@@ -9,7 +9,7 @@ using namespace std::chrono_literals;
 
 /// Each followed bucket has a base with 8 keys, and 20 keys in the log.
 struct World : TimelineWorld {
-  explicit World(unsigned level = 8) : TimelineWorld(level) {
+  World() {
     settle();
     for (const char* const name : {"carts", "orders"}) live.fill(name, 20, "logged");
     settle();
@@ -107,14 +107,16 @@ TEST_CASE("a loss ends a life without a log too, also if the whole bucket is gon
   }
 }
 
-TEST_CASE("a loss from before the upgrade ends no life, and needs feature level 8 to be stored") {
-  World world(7);
+TEST_CASE("a loss that precedes backups without records of losses ends no life") {
+  World world;
   world.live.lose("orders", 19);
   world.settle();
   world.nightly();
-  const std::string name = manifest_name(world.ids().back());
-  CHECK(check_object(world.store.objects[name].bytes, ObjectKind::manifest)->version == 7);
-  world.live.level = 8;
+  for (const std::string& name : world.store.names("manifests/")) {
+    Manifest manifest = *world.repository().read_manifest(name);
+    manifest.losses.clear();
+    world.store.objects[name].bytes = seal_manifest(manifest, nullptr, world.environment);
+  }
   world.settle();
   world.nightly();
   CHECK(world.repository().read_manifest(manifest_name(world.ids().back()))->losses ==
@@ -142,18 +144,16 @@ TEST_CASE("a restore of missing keys accounts for a gap only after its base") {
 }
 
 TEST_CASE("a gap warns, and refuses only if the base has less than half of the logged keys") {
-  for (const unsigned level : {7U, 8U}) {
-    for (const int kept : {9, 10}) {
-      World world(level);
-      world.keep_only("orders", kept);
-      world.live.break_history("orders");
-      world.settle();
-      CHECK(world.keys_of(World::recipe("orders", latest_time)) == (kept == 9 ? -1 : kept));
-      CHECK(world.said("since a gap in its log"));
-      world.nightly();
-      CHECK(world.keys_of(World::recipe("orders", latest_time)) == kept);
-      CHECK_FALSE(world.said("warning"));
-    }
+  for (const int kept : {9, 10}) {
+    World world;
+    world.keep_only("orders", kept);
+    world.live.break_history("orders");
+    world.settle();
+    CHECK(world.keys_of(World::recipe("orders", latest_time)) == (kept == 9 ? -1 : kept));
+    CHECK(world.said("since a gap in its log"));
+    world.nightly();
+    CHECK(world.keys_of(World::recipe("orders", latest_time)) == kept);
+    CHECK_FALSE(world.said("warning"));
   }
 }
 
@@ -196,7 +196,7 @@ TEST_CASE("a base that the log connects to the one before it continues the life"
 
 TEST_CASE("a bucket's first base begins a life if an earlier backup has the bucket") {
   for (const int kept : {3, 8}) {
-    TimelineWorld world(8);
+    TimelineWorld world;
     world.nightly();
     Records& records = world.live.buckets["orders"].records;
     while (std::ssize(records) > kept) records.erase(records.begin());

@@ -64,10 +64,9 @@ struct MemoryCluster : Cluster {
       std::vector<RestoreInfo> restores;
       restores.reserve(locks.size());
       for (const auto& [name, restore] : locks) restores.push_back({restore, {name}});
-      Result<ClusterInfo> found(ClusterInfo{id, environment.true_time() + clock_ahead, era, 3,
-                                            level, down, reports_founding ? founding : 0,
-                                            time_state, static_cast<unsigned>(down.size()), regions,
-                                            restores, epoch, last_restore});
+      Result<ClusterInfo> found(
+          ClusterInfo{id, environment.true_time() + clock_ahead, era, 3, down, founding, time_state,
+                      static_cast<unsigned>(down.size()), regions, restores, epoch, last_restore});
       found->backups = recorded;
       return found;
     });
@@ -103,7 +102,6 @@ struct MemoryCluster : Cluster {
     return tokens;
   }
   Result<RecordPage> scan(const PageRequest& request) {
-    if (level < 4) return Error{ErrorCode::unsupported, "no such route"};
     check(decode_bucket_list(encode_bucket_list(request.buckets)).has_value());
     RecordPage page{"", 0, down, "", without_quorum};
     std::map<std::string, std::size_t> indexes;
@@ -243,7 +241,6 @@ struct MemoryCluster : Cluster {
   }
   Status lock(std::uint64_t restore, const std::string&,
               std::span<const std::string> names) override {
-    check(level >= 4);
     return environment.step("lock", [&] {
       for (const std::string& name : names) locks[name] = restore;
       last_restore = LastRestore{restore, ++epoch, environment.true_time()};
@@ -317,8 +314,6 @@ struct MemoryCluster : Cluster {
   FakeEnvironment& environment;
   std::uint64_t id;
   std::uint64_t founding = 1000 * id;
-  bool reports_founding = true;  ///< Release 0.2.0 does not.
-  unsigned level = 3;
   std::function<std::string()> next_index_state = [] { return "ready"; };
   TimeState time_state = TimeState::steady;
   WallTime clock_ahead = 0;

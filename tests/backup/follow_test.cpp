@@ -284,8 +284,7 @@ TEST_CASE("prune runs beside the follower, and deletes the log before the oldest
   const WallTime early = world.step();
   world.live.change("key1", "second");
   const std::string name = manifest_name(world.create_of(world.live)->summary.id);
-  // Release 0.5.0 reads versions up to 5, and prunes nothing beside a later one.
-  CHECK(check_object(world.store.objects[name].bytes, ObjectKind::manifest)->version == 6);
+  CHECK(check_object(world.store.objects[name].bytes, ObjectKind::manifest)->version == 7);
   world.step();
   CHECK(world.prune(2)->log_objects_deleted == 0);
   CHECK(world.prune(1)->log_objects_deleted == 2);

@@ -63,7 +63,6 @@ struct FollowedCluster final : MemoryCluster {
 struct FollowWorld : BackupWorld {
   explicit FollowWorld(bool strong = true, const Keyring* keyring = nullptr) {
     keys = keyring;
-    live.level = target.level = 6;
     live.era = strong ? 7 : 0;
     live.buckets["b"] = {{}, strong ? R"({"conflict":"strong"})" : R"({"n":3})", 1, live.era};
     live.fill("b", 20, "first");

@@ -24,7 +24,6 @@ class History {
   History(std::uint64_t seed, Totals& totals) : random_(seed), totals_(totals) {
     world_.sizes = {200, 200, 800, 0, 3};
     cluster_.page_keys = 20;
-    cluster_.level = random_.one_in(4) ? 2 : 3;
     cluster_.buckets["large"].properties = R"({"w":3})";
     for (int i = 0; i < 100; ++i) write();
   }
@@ -69,7 +68,6 @@ class History {
 
   void wipe() {
     cluster_.wipe();
-    cluster_.level = 3;
     unfinished_.clear();
   }
 
@@ -135,6 +133,7 @@ class History {
     Repository repository = world_.repository();
     const auto report = restore_backup(cluster_, repository, options_);
     world_.heal();
+    cluster_.locks.clear();  // the operator unlocks what a failed run has left
     const Keys after = keys();
     for (const auto& [key, record] : before)
       if (!permitted || !is_selected(key))

@@ -11,7 +11,6 @@ constexpr const char* by_age = R"({"fields":["age"],"name":"age"})";
 
 struct IndexedWorld : BackupWorld {
   IndexedWorld() {
-    source.level = target.level = 4;
     source.indexes["small"]["email"] = by_email;
     REQUIRE(create().has_value());
   }
@@ -71,18 +70,9 @@ TEST_CASE("replacing some keys of a bucket does not bring back an index that was
   CHECK(world.environment.notices.contains(by_email));
 }
 
-TEST_CASE("a cluster below feature level 4 gets the keys without the indexes") {
-  IndexedWorld world;
-  world.target.level = 3;
-  REQUIRE(world.restore().has_value());
-  CHECK(world.target.contents() == world.source.contents());
-  CHECK(world.target.indexes["small"].empty());
-}
-
 TEST_CASE("a restore keeps a strong bucket locked until its unique indexes are built") {
   for (const std::string end : {"ready", "failed"}) {
     BackupWorld world;
-    world.source.level = world.target.level = 5;
     world.add_strong_bucket();
     world.source.indexes["ledger"] = {{"age", by_age},
                                       {"id", R"({"fields":["id"],"name":"id","unique":true})"}};

@@ -7,6 +7,7 @@ suites += {'backup': [
     'follow_test.cpp',
     'format_test.cpp',
     'history_test.cpp',
+    'http_cluster_test.cpp',
     'indexes_test.cpp',
     'lock_test.cpp',
     'mishap_test.cpp',

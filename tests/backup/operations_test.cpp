@@ -133,29 +133,29 @@ TEST_CASE("a fault at any step of a restore is repaired by repeating the command
   }
 }
 
-TEST_CASE("many siblings are restored in parts below level 3, and no fault duplicates one") {
-  const std::string letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMN";
-  BackupRecord record{"crowded", {}};
-  for (const char& letter : letters) record.values.push_back({"a/b", "", 0, {&letter, 1}});
-  for (const auto& [level, fault] : {std::pair(2U, Fault::crash),
-                                     {2U, Fault::one_timeout},
-                                     {3U, Fault::crash},
-                                     {3U, Fault::one_timeout}}) {
-    bool reached = true;
-    for (int step = 0; reached; ++step) {
-      CAPTURE(step);
+TEST_CASE("large siblings are restored in parts, and no fault duplicates one") {
+  const std::string newer(record_part_size_max / 2 + 1, 'n'), older(newer.size(), 'o');
+  BackupWorld base;
+  base.source.buckets.clear();
+  append_record(base.source.buckets["b"].records[hash64("crowded")],
+                {"crowded", {{"a/b", "", 0, newer}, {"a/b", "", 0, older}}});
+  REQUIRE(base.create().has_value());
+  for (const ErrorCode code : {ErrorCode::closed, ErrorCode::timeout}) {
+    for (int failing = 0; failing < 4; ++failing) {  // before and after each part
+      CAPTURE(failing);
       BackupWorld world;
-      world.target.level = level;
-      world.source.buckets.erase("large");
-      append_record(world.source.buckets["small"].records[hash64(record.key)], record);
-      REQUIRE(world.create().has_value());
-      inject(world, fault, step, reached);
+      world.store.objects = base.store.objects;
+      int writes = 0;
+      world.environment.fault = [&](const std::string& step) -> Status {
+        if (!step.ends_with("write b") || writes++ != failing) return {};
+        return Error{code, "injected"};
+      };
       const bool finished = world.restore().has_value();
       world.heal();
+      REQUIRE(writes > failing);
       if (!finished) REQUIRE(world.restore(replacing()).has_value());
-      REQUIRE(world.target.contents() == world.source.contents());
-      REQUIRE(world.target.values_per_write ==
-              (level < 3 ? record_part_values_max : letters.size()));
+      REQUIRE((world.target.contents() == base.source.contents()));
+      REQUIRE(world.target.values_per_write == 1);
     }
   }
 }
@@ -188,7 +188,7 @@ TEST_CASE(
   BackupWorld world;
   const auto fail_after = [&world](const std::size_t& counter) {
     world.environment.fault = [&counter](const std::string& step) -> Status {
-      if (counter < 50 || (step != "read large" && step != "write large")) return {};
+      if (counter < 50 || (step != "scan" && step != "write large")) return {};
       return Error{ErrorCode::io, "injected"};
     };
   };
@@ -273,7 +273,7 @@ TEST_CASE("a restored strong bucket is created anew, in an era above the backup'
   world.target.fill("ledger", 1, "precious");
   const std::string before = world.target.contents();
   world.environment.fault = [](const std::string& step) {
-    return step == "raise era" ? Error{ErrorCode::io, "feature level"} : Status();
+    return step == "raise era" ? Error{ErrorCode::io, "injected"} : Status();
   };
   CHECK(!world.restore(replacing()));
   CHECK(world.target.contents() == before);
@@ -292,14 +292,14 @@ TEST_CASE("a bucket is not dropped if it cannot be created, and a later failure 
   REQUIRE(world.create().has_value());
   world.target.fill("ledger", 1, "precious");
   const std::string before = world.target.contents();
-  world.target.down = {"n3"};
-  CHECK(world.restore(replacing()).error().code == ErrorCode::busy);
+  world.target.configured_max = 0;
+  CHECK(world.restore(replacing()).error().code == ErrorCode::invalid_argument);
   CHECK(world.target.contents() == before);
   CHECK(world.environment.notices.empty());
 
-  world.target.down.clear();
+  world.target.configured_max = 10;
   world.environment.fault = [](const std::string& step) {
-    return step == "configure ledger" ? Error{ErrorCode::io, "injected"} : Status();
+    return step == "after replace ledger" ? Error{ErrorCode::io, "injected"} : Status();
   };
   CHECK(!world.restore(replacing()));
   CHECK(world.environment.notices.contains("keys of bucket ledger were deleted"));
@@ -367,16 +367,9 @@ TEST_CASE("an encrypted backup needs its key, except to be pruned") {
 }
 
 TEST_CASE("quorums are lowered to the size of the target cluster") {
-  const auto fitted = fit_properties({"b", true, false, 1, R"({"n":5,"r":"quorum","w":4})"}, 3, 5);
+  const auto fitted = fit_properties({"b", true, false, 1, R"({"n":5,"r":"quorum","w":4})"}, 3);
   CHECK(fitted->final == R"({"n":5,"r":"quorum","w":3})");
   CHECK(fitted->lowered);
-}
-
-TEST_CASE("a growing bucket is restored with fixed shards below feature level 5") {
-  const BucketInfo grown{"b", true, true, 1, R"({"shard_mib":2048,"shards":128})"};
-  CHECK(fit_properties(grown, 3, 5)->final == grown.properties);
-  CHECK(fit_properties(grown, 3, 4)->final == R"({"shards":64})");
-  CHECK(fit_properties(grown, 3, 4)->warnings.size() == 1);
 }
 
 TEST_CASE("a restore warns if a bucket stops or starts being strong") {
@@ -410,7 +403,6 @@ TEST_CASE("a restore lowers the shards to fit, or keeps the buckets that it coul
     return R"({"conflict":"strong","shards":)" + std::to_string(shards) + R"(,"value_max":1})";
   };
   BackupWorld world;
-  world.source.level = world.target.level = 6;
   for (const char* const name : {"a", "z"}) {
     world.source.buckets[name] = {{}, with_shards(16), 1, ++world.source.era};
     world.source.fill(name, 3, "saved");

@@ -35,8 +35,8 @@ struct Observed {
 
 class Days {
  public:
-  Days(std::uint64_t seed, unsigned level, Outcomes& outcomes)
-      : random_(seed), outcomes_(outcomes), world_(level, seed % 3 == 0) {
+  Days(std::uint64_t seed, Outcomes& outcomes)
+      : random_(seed), outcomes_(outcomes), world_(seed % 3 == 0) {
     for (const auto& [name, bucket] : live_.buckets) owed_[name] = bucket.records;
     settle();
   }
@@ -296,7 +296,7 @@ class Days {
 
   /// A life that neither a restore nor `backup create` has touched must not hide an earlier one.
   void check_not_silent(const Observed& source, const std::string& name) {
-    if (live_.level < 7 || meant_.contains(source.life(name))) return;
+    if (meant_.contains(source.life(name))) return;
     // After a rollback, an earlier life can have a higher generation.
     const LifeKey end =
         has_rolled_back_ ? LifeKey{source.founding, name, UINT64_MAX} : source.life(name);
@@ -392,7 +392,7 @@ TEST_CASE("on bad days, a default restore without a warning lacks no key that wa
   const Seeds seeds(200, short_count);
   Outcomes outcomes;
   for (const std::uint64_t seed : seeds) {
-    Days days(seed, 8, outcomes);
+    Days days(seed, outcomes);
     for (int step = 0; step < 30; ++step) {
       CAPTURE(seed, step);
       days.step();

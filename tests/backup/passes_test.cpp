@@ -10,7 +10,6 @@ namespace {
 /// Adds twenty buckets of 40 keys and twenty of 2, and counts the requests for single buckets.
 struct ManyBuckets : BackupWorld {
   ManyBuckets() {
-    source.level = target.level = 4;
     for (int i = 0; i < 20; ++i) {
       source.fill("b" + std::to_string(i), 40, "value of bucket " + std::to_string(i));
       source.fill("s" + std::to_string(i), 2, "small " + std::to_string(i));
@@ -37,12 +36,10 @@ TEST_CASE("a backup reads all ordinary buckets in one pass") {
   CHECK(world.restores());
 }
 
-TEST_CASE("one pass stores the same chunks as separate reads, and one for a small bucket") {
+TEST_CASE("a repeated pass stores no new chunks, and a small bucket has one segment") {
   ManyBuckets world;
   world.add_strong_bucket();
-  world.source.level = 3;
   REQUIRE(world.create().has_value());
-  world.source.level = 4;
   const auto second = world.create();
   REQUIRE(second.has_value());
   CHECK(second->chunks_written == 0);

@@ -167,18 +167,6 @@ TEST_CASE("a strong bucket with an even n is restored with one more replica") {
   CHECK(mentions(world.environment.notices, "bank gets regions=eu:3,us:2"));
 }
 
-TEST_CASE("a restore that loses a node after its check says which bucket it has dropped") {
-  RegionWorld world;
-  REQUIRE(world.create().has_value());
-  world.target.buckets["west"].properties = R"({"n":3,"regions":"us:3","ttl":5})";
-  world.target.fill("west", 1, "old");
-  world.environment.fault = [](const std::string& step) {
-    return step == "configure west" ? Status(Error{ErrorCode::io, "a node is down"}) : Status();
-  };
-  CHECK(!world.restore(replacing()));
-  CHECK(mentions(world.environment.notices, "bucket west was dropped"));
-}
-
 TEST_CASE("a restore drops no bucket that the cluster would not configure") {
   RegionWorld world;
   REQUIRE(world.create().has_value());

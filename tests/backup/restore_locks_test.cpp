@@ -1,4 +1,4 @@
-// From feature level 4, a restore is one step for clients.
+// A restore is one step for clients.
 #include "tests/backup/fakes.hpp"
 #include "tests/support/catch.hpp"
 
@@ -7,7 +7,6 @@ namespace {
 
 struct LockingWorld : BackupWorld {
   LockingWorld() {
-    source.level = target.level = 4;
     add_strong_bucket();
     REQUIRE(create().has_value());
   }

@@ -13,7 +13,7 @@ bool mentions(const std::string& text, const std::string& part) { return text.co
 
 /// The follower has taken its first base.
 struct World : TimelineWorld {
-  explicit World(unsigned level = 8) : TimelineWorld(level) { settle(); }
+  World() { settle(); }
 
   /// These return the id of the new backup.
   std::string whole_backup() {
@@ -159,18 +159,16 @@ TEST_CASE("a restore warns if the destination lacks the cluster's last backup") 
 }
 
 TEST_CASE("a backup that cannot read a bucket fails within about a minute, and names the option") {
-  for (const unsigned level : {7U, 8U}) {
-    for (const auto& [bucket, time] : {std::pair("orders", 30s), std::pair("photos", 0s)}) {
-      World world(level);
-      make_unreadable(world, bucket, time);
-      const Duration began = world.environment.elapsed();
-      const auto failed = world.create_of(world.live);
-      REQUIRE_FALSE(failed.has_value());
-      CHECK(world.environment.elapsed() - began < 70s);
-      CHECK(mentions(failed.error().message, "--exclude-bucket") == (level == 8));
-      world.heal();
-      CHECK(world.create_without({bucket}).has_value() == (level == 8));
-    }
+  for (const auto& [bucket, time] : {std::pair("orders", 30s), std::pair("photos", 0s)}) {
+    World world;
+    make_unreadable(world, bucket, time);
+    const Duration began = world.environment.elapsed();
+    const auto failed = world.create_of(world.live);
+    REQUIRE_FALSE(failed.has_value());
+    CHECK(world.environment.elapsed() - began < 70s);
+    CHECK(mentions(failed.error().message, "--exclude-bucket"));
+    world.heal();
+    CHECK(world.create_without({bucket}).has_value());
   }
 }
 
@@ -244,7 +242,7 @@ TEST_CASE("prune spares the last backup of an excluded bucket, and deletes the o
 TEST_CASE("a follower's first base leaves out a bucket that it cannot read") {
   for (const std::string bucket : {"photos", "carts", "orders"}) {
     CAPTURE(bucket);
-    TimelineWorld world(8);
+    TimelineWorld world;
     make_unreadable(world, bucket);
     world.settle();
     world.heal();

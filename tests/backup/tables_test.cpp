@@ -9,7 +9,6 @@ namespace ouro::backup::tables_test {
 
 struct TableWorld : BackupWorld {
   TableWorld() {
-    source.level = target.level = 5;
     source.buckets["app"] = {{}, R"({"conflict":"strong","type":"dynamodb"})", 1, source.era = 7};
     source.buckets["app"].tables = {{"carts", 1, "of carts"}, {"orders", 2, "of orders"}};
     for (const std::string table : {"carts/", "orders/", "deleted/"})
@@ -17,8 +16,7 @@ struct TableWorld : BackupWorld {
   }
 
   void add_schema_record(std::string_view tables) {
-    append_record(source.buckets["app"].records[0],
-                  {schema_record_key, {{"", "", schema_record_expiry, tables}}});
+    append_record(source.buckets["app"].records[0], {schema_record_key, {{"", "", 1, tables}}});
   }
 
   /// Rewrites a manifest as release 0.4.0 writes it.

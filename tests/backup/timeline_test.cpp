@@ -23,22 +23,20 @@ TEST_CASE("the latest state is a backup if the log ends before it, also after a 
 }
 
 TEST_CASE("a follower's base after a truncate is the default only with a warning") {
-  for (const unsigned level : {6U, 7U}) {
-    World world(level);
-    world.settle();
-    world.live.truncate("carts");
-    world.live.fill("carts", 7, "later");
-    world.settle();
-    CHECK(world.run(World::recipe("carts"), true)->existing == 7);
-    CHECK(world.said("8 keys: --backup " + world.ids().front()));
-    world.nightly();
-    CHECK(world.run(World::recipe("carts"))->keys == 7);
-    CHECK_FALSE(world.said("warning"));
-    world.live.truncate("carts");
-    world.nightly();
-    CHECK(world.run(World::recipe("carts"))->keys == 0);
-    CHECK(world.said("warning"));
-  }
+  World world;
+  world.settle();
+  world.live.truncate("carts");
+  world.live.fill("carts", 7, "later");
+  world.settle();
+  CHECK(world.run(World::recipe("carts"), true)->existing == 7);
+  CHECK(world.said("8 keys: --backup " + world.ids().front()));
+  world.nightly();
+  CHECK(world.run(World::recipe("carts"))->keys == 7);
+  CHECK_FALSE(world.said("warning"));
+  world.live.truncate("carts");
+  world.nightly();
+  CHECK(world.run(World::recipe("carts"))->keys == 0);
+  CHECK(world.said("warning"));
 }
 
 TEST_CASE("a restored or converted life is the default without a warning") {
@@ -54,23 +52,21 @@ TEST_CASE("a restored or converted life is the default without a warning") {
 }
 
 TEST_CASE("a follower's base does not hide a bucket of the lost cluster") {
-  for (const unsigned level : {6U, 7U}) {
-    for (const int written : {0, 1}) {
-      World world(level);
-      world.settle();
-      world.rebuild();
-      world.live.fill("photos", written, "today");
-      REQUIRE(world.run(World::recipe("", latest_time)).has_value());
-      world.settle();
-      for (const char* const bucket : {"photos", ""}) {
-        const auto refused = world.run(World::recipe(bucket));
-        REQUIRE_FALSE(refused.has_value());
-        CHECK(refused.error().code == ErrorCode::invalid_argument);
-        CHECK(world.said("8 keys: --backup " + world.ids().front()));
-      }
-      CHECK(world.run(World::recipe("photos", {}, "1"))->keys == 8);
-      CHECK(world.run(World::recipe("orders", latest_time))->keys == 8);
+  for (const int written : {0, 1}) {
+    World world;
+    world.settle();
+    world.rebuild();
+    world.live.fill("photos", written, "today");
+    REQUIRE(world.run(World::recipe("", latest_time)).has_value());
+    world.settle();
+    for (const char* const bucket : {"photos", ""}) {
+      const auto refused = world.run(World::recipe(bucket));
+      REQUIRE_FALSE(refused.has_value());
+      CHECK(refused.error().code == ErrorCode::invalid_argument);
+      CHECK(world.said("8 keys: --backup " + world.ids().front()));
     }
+    CHECK(world.run(World::recipe("photos", {}, "1"))->keys == 8);
+    CHECK(world.run(World::recipe("orders", latest_time))->keys == 8);
   }
 }
 
@@ -109,9 +105,8 @@ TEST_CASE("a partial base does not count as a backup, and expires with the one b
   world.settle();
   world.live.truncate("carts");
   world.settle();
-  // Release 0.6.0 reads versions up to 6, and prunes nothing beside a later one.
   const std::string partial = world.store.objects[manifest_name(world.ids().back())].bytes;
-  CHECK(check_object(partial, ObjectKind::manifest)->version == 7);
+  CHECK(check_object(partial, ObjectKind::manifest)->version == 8);
   CHECK(world.prune_all(1).deleted.empty());
   CHECK(world.create_of(world.live)->bytes_written == 0);
   world.live.truncate("carts");
@@ -124,7 +119,7 @@ TEST_CASE("a partial base does not count as a backup, and expires with the one b
 
 TEST_CASE("prune keeps the base of each moment in its window, and no more, also without the key") {
   for (const bool encrypted : {false, true}) {
-    World world(7, encrypted);
+    World world(encrypted);
     world.live.buckets.erase("carts");  // so that no interval begins within the window
     std::vector<WallTime> hours;
     for (int hour = 0; hour <= 12; ++hour) {
@@ -354,7 +349,7 @@ TEST_CASE("a failed restore of missing keys does not count as the return of a lo
   CHECK(world.store.names("lineage/").empty());
   world.heal();
   REQUIRE(world.run(World::recipe("carts")).has_value());
-  CHECK(world.store.names("lineage/").size() == 1);
+  CHECK(world.store.names("lineage/").size() == 2);  // its start and its end
 }
 
 TEST_CASE("a partial base and a listing read no object once for each backup") {

@@ -110,9 +110,8 @@ struct TimelineCluster final : MemoryCluster {
 
 /// "carts" and "orders" are followed, and "photos" is not. Each has eight keys.
 struct TimelineWorld : BackupWorld {
-  explicit TimelineWorld(unsigned level = 7, bool encrypted = false) {
+  explicit TimelineWorld(bool encrypted = false) {
     if (encrypted) keys = &keyring;
-    live.level = target.level = level;
     live.page_keys = 100;
     sizes = {2000, 2000, 9000, 0};
     following.interval = std::chrono::seconds(1);

@@ -20,11 +20,6 @@ struct CounterWorld : BackupWorld {
   }
 };
 
-std::uint8_t manifest_version(BackupWorld& world) {
-  const std::string& object = world.store.objects.at(world.store.names("manifests/").back()).bytes;
-  return check_object(object, ObjectKind::manifest)->version;
-}
-
 TEST_CASE("a bucket without a readable type holds values") {
   for (const char* const properties : {"{}", "", "[", R"({"type":5})", R"({"type":"value"})"})
     CHECK(bucket_type({"b", true, false, 1, properties}) == "value");
@@ -45,21 +40,16 @@ TEST_CASE("a restore changes nothing if a target cannot take its bucket's type")
   CounterWorld world;
   REQUIRE(world.create().has_value());
   world.target.fill("large", 1, "kept");
-  ErrorCode expected = ErrorCode::invalid_argument;
   SECTION("another type") { world.target.buckets["views"].properties = sets; }
   SECTION("a configured bucket of values") { world.target.buckets["views"].properties = "{}"; }
   SECTION("values into a typed bucket") { world.target.buckets["small"].properties = counters; }
-  SECTION("feature level 2") {
-    world.target.level = 2;
-    expected = ErrorCode::unsupported;
-  }
   const std::string before = world.target.contents();
   RestoreOptions options = replacing();
   for (const char* const prefix : {"", "key"}) {
     options.prefix = options.escaped_prefix = prefix;
     const Result<RestoreReport> report = world.restore(options);
     REQUIRE(!report);
-    CHECK(report.error().code == expected);
+    CHECK(report.error().code == ErrorCode::invalid_argument);
     CHECK(report.error().message.contains("type=counter"));
     CHECK(world.target.contents() == before);
     CHECK(world.store.names("restores/").empty());
@@ -78,13 +68,6 @@ TEST_CASE("only a confirmed restore of the whole bucket replaces one with the de
   CHECK(world.target.contents() == before);
   REQUIRE(world.restore(replacing()).has_value());
   CHECK(world.target.contents() == world.source.contents());
-}
-
-TEST_CASE("the untyped buckets of a backup can be restored below feature level 3") {
-  CounterWorld world;
-  REQUIRE(world.create().has_value());
-  world.target.level = 2;
-  CHECK(world.restore({"", {"large"}})->keys == 60);
 }
 
 TEST_CASE("counters keep their restore id through retries and a resume, but not a second restore") {
@@ -146,18 +129,6 @@ TEST_CASE("a prefix is escaped for sets, and only for them") {
   options.prefix = "a\0m"s;
   options.escaped_prefix = "a\1\1m";
   CHECK(world.restore(options).error().code == ErrorCode::not_found);
-}
-
-TEST_CASE("a backup that finds a typed bucket has version 2, even if it began at feature level 2") {
-  CounterWorld typed;
-  typed.source.level = 2;
-  REQUIRE(typed.create().has_value());
-  CHECK(manifest_version(typed) == 2);
-  CHECK(typed.problems().empty());
-  BackupWorld untyped;
-  untyped.source.level = 2;
-  REQUIRE(untyped.create().has_value());
-  CHECK(manifest_version(untyped) == 1);
 }
 
 }  // namespace

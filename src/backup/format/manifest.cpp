@@ -4,11 +4,10 @@
 #include "base/coding.hpp"
 #include "base/text.hpp"
 #include "runtime/backup_formats.hpp"
-#include "runtime/time_text.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
+#include <format>
 #include <span>
 #include <utility>
 
@@ -284,10 +283,8 @@ Result<BucketInfo> decode_definition(std::string_view bytes) {
 }
 
 std::string make_backup_id(std::uint64_t sequence, WallTime time, std::uint32_t random) {
-  std::string date = rfc3339(time);
-  date.resize(date.find('.'));
-  std::erase_if(date, [](char c) { return c == '-' || c == ':'; });
-  return fmt::format("{:06}-{}Z-{:08x}", sequence, date, random);
+  const std::chrono::sys_seconds date{std::chrono::seconds(time / 1'000'000)};
+  return std::format("{:06}-{:%Y%m%dT%H%M%S}Z-{:08x}", sequence, date, random);
 }
 
 std::optional<std::uint64_t> sequence_of(std::string_view id) {

@@ -6,7 +6,6 @@
 #include "backup/operations/catalog.hpp"
 #include "backup/operations/cluster_time.hpp"
 #include "backup/operations/parallel.hpp"
-#include "base/feature.hpp"
 #include "runtime/time_text.hpp"
 
 #include <fmt/format.h>
@@ -47,8 +46,7 @@ Status Follower::open() {
   const Result<ClusterInfo> info = with_retries(environment_, [&] { return cluster_.info(); });
   if (!info) return info.error();
   info_ = *info;
-  Status status = require(info_.feature_level, Feature::continuous_backup, "a continuous backup");
-  if (status) status = check_encryption(cluster_, repository_, options_.base);
+  Status status = check_encryption(cluster_, repository_, options_.base);
   if (status) status = repository_.lock_for_writing(info_.founding);
   if (!status) return status;
   Result<LogInventory> logs = repository_.list_logs();
@@ -64,7 +62,7 @@ Status Follower::open() {
   for (const CatalogEntry& entry : *catalog)
     if (entry.summary.founding == info_.founding) used = std::max(used, entry.summary.log_sequence);
   next_ = *std::move(head);
-  for (auto& [name, log] : next_.buckets) sort_intervals(log);  // release 0.6.0 does not
+  for (auto& [name, log] : next_.buckets) sort_intervals(log);  // a stored log may be unsorted
   if (next_.sequence != listed || (listed == 0 && used != 0)) {
     environment_.notify(
         "warning: the end of the log is lost, so all buckets need a new base backup");

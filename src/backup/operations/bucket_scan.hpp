@@ -16,7 +16,7 @@ struct BucketScan {
 };
 
 /// Calls `visit` with the records of each page, concurrently. The pages are of one state only if
-/// the bucket is locked. Needs feature level 6.
+/// the bucket is locked.
 Status scan_bucket(Cluster& cluster, Environment& environment, const BucketScan& scan,
                    const std::function<Status(std::string_view)>& visit);
 

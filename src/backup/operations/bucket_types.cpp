@@ -1,7 +1,6 @@
 #include "backup/operations/bucket_types.hpp"
 
 #include "base/check.hpp"
-#include "base/feature.hpp"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -26,21 +25,8 @@ std::string_view stored_prefix(const BucketInfo& bucket, const RestoreOptions& o
   return options.escaped_prefix;
 }
 
-bool has_typed_bucket(const std::vector<BucketBackup>& buckets) {
-  return std::ranges::any_of(
-      buckets, [](const BucketBackup& bucket) { return bucket_type(bucket.info) != "value"; });
-}
-
-Status check_bucket_type(const BucketInfo& source, const BucketState& target,
-                         const ClusterInfo& cluster, bool replaces) {
+Status check_bucket_type(const BucketInfo& source, const BucketState& target, bool replaces) {
   const std::string saved = bucket_type(source), present = bucket_type(target.info);
-  const Feature needed = holds_tables(source) ? Feature::dynamodb : Feature::bucket_types;
-  if (saved != "value" && !supports(cluster.feature_level, needed))
-    return Error{ErrorCode::unsupported,
-                 fmt::format("cannot restore bucket {} with type={} at feature level {}; nothing "
-                             "was changed. Finish the upgrade, or select other buckets with "
-                             "--bucket",
-                             source.name, saved, cluster.feature_level)};
   const bool exists = target.info.configured || (!target.empty && !replaces);
   if (saved == present || !exists) return {};
   return Error{ErrorCode::invalid_argument,
@@ -63,12 +49,11 @@ std::string lost_definition_text(const std::string& bucket, const RestoreOptions
          (options.whole_restore_command ? ": " + options.whole_restore_command(bucket) : "");
 }
 
-void note_bucket_types(Manifest& manifest, std::uint32_t feature_level) {
+void note_bucket_types(Manifest& manifest) {
   const auto is_document = [](const BucketBackup& of) {
     return bucket_type(of.info) == "document";
   };
-  manifest.has_field_expiries = supports(feature_level, Feature::field_expiry) &&
-                                std::ranges::any_of(manifest.buckets, is_document);
+  manifest.has_field_expiries = std::ranges::any_of(manifest.buckets, is_document);
   manifest.lists_tables = std::ranges::any_of(manifest.buckets, holds_tables, &BucketBackup::info);
 }
 

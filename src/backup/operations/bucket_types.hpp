@@ -19,14 +19,11 @@ bool holds_tables(const BucketInfo& bucket);
 /// The prefix of the selected keys as the bucket stores them. It points into `options`.
 std::string_view stored_prefix(const BucketInfo& bucket, const RestoreOptions& options);
 
-/// Whether any of the buckets has another type than "value".
-bool has_typed_bucket(const std::vector<BucketBackup>& buckets);
-
-/// Whether the records of `source` mean the same in `target`. Errors: unsupported for a typed
-/// bucket below feature level 3; invalid_argument if `target` exists with another type, unless
-/// the restore `replaces` it and it has only the defaults, as after a drop and another write.
+/// Whether the records of `source` mean the same in `target`. Error invalid_argument if `target`
+/// exists with another type, unless the restore `replaces` it and it has only the defaults, as
+/// after a drop and another write.
 Status check_bucket_type(const BucketInfo& source, const BucketState& target,
-                         const ClusterInfo& cluster, bool replaces = false);
+                         bool replaces = false);
 
 /// Whether `target` has the defaults in place of the properties and indexes of `source`.
 bool has_lost_definition(const BucketInfo& source, const BucketInfo& target);
@@ -34,6 +31,6 @@ bool has_lost_definition(const BucketInfo& source, const BucketInfo& target);
 std::string lost_definition_text(const std::string& bucket, const RestoreOptions& options);
 
 /// Sets the flags of a new manifest that depend on the types of its buckets.
-void note_bucket_types(Manifest& manifest, std::uint32_t feature_level);
+void note_bucket_types(Manifest& manifest);
 
 }  // namespace ouro::backup

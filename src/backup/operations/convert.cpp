@@ -7,7 +7,6 @@
 #include "backup/operations/restore_plan.hpp"
 #include "backup/operations/restore_target.hpp"
 #include "backup/operations/unsaved_changes.hpp"
-#include "base/feature.hpp"
 #include "base/hash.hpp"
 
 #include <fmt/format.h>
@@ -102,7 +101,6 @@ class ConvertRun {
 
   Status plan() {
     Status status = refresh_info();
-    if (status) status = require(info_.feature_level, Feature::conversions, "converting a bucket");
     if (status) status = take("plan", options_.changes);
     report_.plan = state_;
     if (!status || aborts() || state_.phase == Phase::none) return status;

@@ -11,7 +11,6 @@
 #include "backup/operations/previous_backup.hpp"
 #include "backup/operations/segment_plan.hpp"
 #include "backup/operations/segment_writer.hpp"
-#include "base/feature.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -78,12 +77,9 @@ class BackupRun {
       return time_is_ahead(*info, repository_.now());
     began_ = saved_ = environment_.elapsed();
     info_ = *info;
-    if (!options_.excluded.empty() && !may_exclude())
-      return feature_error(Feature::backup_continuity, "--exclude-bucket");
     summary_.started = info->time;
     summary_.cluster = info->id;
-    if (supports(info->feature_level, Feature::backup_manifest_v2))
-      summary_.founding = info->founding;
+    summary_.founding = info->founding;
     if (const MasterKey* const key = repository_.active_key()) summary_.key = key->id;
     const Result<std::vector<std::string>> ids = repository_.backup_ids();
     if (!ids) return ids.error();
@@ -99,16 +95,14 @@ class BackupRun {
     return loaded;
   }
 
-  bool may_exclude() const { return supports(info_.feature_level, Feature::backup_continuity); }
-
   /// A follower's base goes on without a bucket that fails, so that the others become restorable.
   bool does_without(const Error& error) const {
     if (summary_.is_partial_base()) return error.code != ErrorCode::closed;
-    return !options_.base_of.empty() && may_exclude() && error.code == ErrorCode::busy;
+    return !options_.base_of.empty() && error.code == ErrorCode::busy;
   }
 
   Error with_exclusion_advice(Error error) const {
-    if (options_.base_of.empty() && may_exclude() && error.code == ErrorCode::busy)
+    if (options_.base_of.empty() && error.code == ErrorCode::busy)
       error.message += "; pass --exclude-bucket to leave out a bucket that cannot be read";
     return error;
   }
@@ -127,18 +121,15 @@ class BackupRun {
 
   /// Lets a follower use this backup as a base.
   Status note_log_position() {
-    if (!supports(info_.feature_level, Feature::continuous_backup)) return {};
     const Result<LogInventory> logs = repository_.list_logs();
     if (!logs) return logs.error();
     if (logs->contains(info_.founding)) summary_.log_sequence = logs->at(info_.founding).back();
-    // Without a log only `create` takes backups, and earlier releases can go on reading them.
-    if (summary_.log_sequence == 0 || !supports(info_.feature_level, Feature::backup_lineage))
-      return {};
+    // Without a log only `create` takes backups, so their origin says nothing.
+    if (summary_.log_sequence == 0) return {};
     using enum BackupOrigin;
     const bool has_base = previous_.manifest.summary.log_sequence != 0;
     summary_.origin = options_.base_of.empty() ? create : has_base ? partial_base : whole_base;
-    if (summary_.is_partial_base() && may_exclude())
-      summary_.builds_on = previous_.manifest.summary.id;
+    if (summary_.is_partial_base()) summary_.builds_on = previous_.manifest.summary.id;
     return {};
   }
 
@@ -197,8 +188,7 @@ class BackupRun {
       return !std::ranges::binary_search(names, entry.first);
     });
     // A shared pass fails for all its buckets.
-    bool shared =
-        supports(info_.feature_level, Feature::backup_scans) && !summary_.is_partial_base();
+    bool shared = !summary_.is_partial_base();
     for (int attempt = 1; !names.empty(); ++attempt) {
       if (attempt > bucket_attempts_max)
         return with_exclusion_advice(about_bucket(
@@ -271,7 +261,7 @@ class BackupRun {
       if (const std::lock_guard lock(mutex_); failures_.contains(request.bucket))
         return failures_.at(request.bucket);
       request.local = is_local();
-      if (supports(info_.feature_level, Feature::bucket_replacement)) request.since = info_.epoch;
+      request.since = info_.epoch;
       Result<RecordPage> page = read_patiently([&] { return cluster_.read(request); });
       if (!page) return with_exclusion_advice(page.error());
       if (!request.cursor.empty()) return page;
@@ -321,7 +311,6 @@ class BackupRun {
     return {};
   }
 
-  /// Earlier releases reject the parameter, and have no regions.
   bool is_local() const { return options_.local && !info_.regions.empty(); }
 
   void note_missed_regions(const std::vector<std::string>& regions) {
@@ -399,7 +388,7 @@ class BackupRun {
                         [](const Segment& segment) { return segment.range.first; });
     }
     count_totals(manifest);
-    note_bucket_types(manifest, info_.feature_level);
+    note_bucket_types(manifest);
     return manifest;
   }
 
@@ -425,10 +414,7 @@ class BackupRun {
     Manifest manifest = manifest_so_far();
     manifest.access = *access;
     manifest.era = info->era;
-    if (supports(info->feature_level, Feature::backup_continuity)) manifest.losses = info->losses;
-    // The feature level rose during the backup. Version 2 keeps release 0.2.0 from restoring it.
-    if (summary_.founding == 0 && has_typed_bucket(manifest.buckets))
-      manifest.summary.founding = info->founding;
+    manifest.losses = info->losses;
     const std::string object = seal_manifest(manifest, repository_.active_key(), environment_);
     if (Status usable = check_new_manifest(repository_, object); !usable) return usable;
     const std::string name = manifest_name(summary_.id);

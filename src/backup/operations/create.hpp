@@ -26,11 +26,10 @@ struct CreateOptions {
   std::string destination{};  ///< As the cluster records it.
   /// For a follower's base: RecordedBackups::follower_destination before it replaced that report.
   std::string followed_before{};
-  /// For a follower's base: the buckets that need it, in order. From feature level 7 on, it covers
-  /// only those if the cluster already has a base under the same key.
+  /// For a follower's base: the buckets that need it, in order. It covers only those if the cluster
+  /// already has a base under the same key.
   std::vector<std::string> base_of{};
-  /// Buckets to leave out, which needs feature level 8. A follower's base takes none: from that
-  /// level on, it leaves out those that it cannot read.
+  /// Buckets to leave out. A follower's base takes none: it leaves out those that it cannot read.
   std::vector<std::string> excluded{};
 };
 
@@ -46,7 +45,7 @@ struct CreateReport {
 /// Error invalid_argument if data that is encrypted at rest would be stored in plain unasked.
 Status check_encryption(Cluster& cluster, Repository& repository, const CreateOptions& options);
 
-/// From feature level 3 on, stores changes against the cluster's newest backup.
+/// Stores changes against the cluster's newest backup.
 /// Writes the manifest last. After a failure there is no new backup, and earlier ones are intact.
 Result<CreateReport> create_backup(Cluster& cluster, Repository& repository,
                                    const CreateOptions& options);

@@ -42,8 +42,7 @@ Result<DefaultBackup> chosen_backup(Repository& repository, const ClusterInfo& c
                                     const RestoreOptions& options,
                                     const std::vector<std::string>& ids);
 
-/// For a new backup: warns of those without locks, which were abandoned or ran below feature
-/// level 4.
+/// For a new backup: warns of those without locks, which were abandoned.
 Status warn_of_restores(Repository& repository, const ClusterInfo& cluster);
 
 /// Deletes a journal, or without the permission to do so replaces it by one of no backup.

@@ -16,7 +16,6 @@
 #include "backup/operations/restore_target.hpp"
 #include "backup/operations/table_definitions.hpp"
 #include "backup/timeline/timeline_store.hpp"
-#include "base/feature.hpp"
 
 #include <algorithm>
 #include <mutex>
@@ -48,9 +47,8 @@ class RestoreRun {
     writable_ = *locked;
     Status status = choose_backup(*ids);
     if (status && options_.access) status = check_access();
-    if (status) status = check_field_expiries(repository_, manifest_, options_, info_);
     if (status) status = survey();
-    if (status && report_.resumed) status = guard_.lock(info_, manifest_.buckets, options_);
+    if (status && report_.resumed) status = guard_.lock(manifest_.buckets, options_);
     if (status && !report_.resumed) status = prepare_buckets();
     if (status) status = load_chunks();
     if (status) status = finish();
@@ -76,8 +74,7 @@ class RestoreRun {
   }
 
   RestoreTarget keys_of(const BucketState& state) {
-    return {cluster_, repository_, state.info, stored_prefix(state.info, options_),
-            supports(info_.feature_level, Feature::prefix_restore)};
+    return {cluster_, repository_, state.info, stored_prefix(state.info, options_)};
   }
 
   /// Whether a restore by prefix leaves the bucket itself as it is.
@@ -134,9 +131,8 @@ class RestoreRun {
           {&bucket, &states[i].info, progress, stored_prefix(states[i].info, options_)});
       for (const Segment& segment : bucket.segments) before += segment.chunks.size();
     }
-    return matches_restored(
-        cluster_, repository_, buckets,
-        {key_, info_.feature_level, options_.workers, [this] { return cluster_time(); }});
+    return matches_restored(cluster_, repository_, buckets,
+                            {key_, options_.workers, [this] { return cluster_time(); }});
   }
 
   Status open_backup(RestoreJournal& journal) {
@@ -161,7 +157,7 @@ class RestoreRun {
 
   /// Users and roles are imported last, because they change what this run may do.
   Status check_access() {
-    Result<AccessImport> planned = prepare_access_import(cluster_, environment_, info_, manifest_);
+    Result<AccessImport> planned = prepare_access_import(cluster_, environment_, manifest_);
     if (!planned) return planned.error();
     access_ = *std::move(planned);
     return {};
@@ -190,15 +186,14 @@ class RestoreRun {
     for (std::size_t i = 0; i < states.size(); ++i) {
       const BucketState& state = states[i];
       const BucketInfo& source = manifest_.buckets[i].info;
-      const Status typed = check_bucket_type(source, state, info_,
-                                             options_.prefix.empty() && options_.rename.empty());
+      const Status typed =
+          check_bucket_type(source, state, options_.prefix.empty() && options_.rename.empty());
       if (!typed) return typed.error();
-      if (const Status met = check_table_levels(source, options_, info_); !met) return met.error();
       const Status placed = is_kept(state) ? Status() : check_regions(source, info_);
       if (!placed) return placed.error();
       Result<bool> has_keys = !state.empty;
       if (is_kept(state)) {
-        if (const Status fits = check_merge(source, state, info_); !fits) return fits.error();
+        if (const Status fits = check_same_type(source, state.info); !fits) return fits.error();
         has_keys =
             options_.table.empty() ? keys_of(state).has_keys() : has_tables_of(source, state.info);
       }
@@ -224,10 +219,6 @@ class RestoreRun {
     if (occupied.empty()) return {};
     if (Status defined = check_definitions(manifest_.buckets, planned.states); !defined)
       return defined;
-    if (!options_.prefix.empty() && !supports(info_.feature_level, Feature::prefix_restore))
-      return Error{ErrorCode::unsupported,
-                   "replacing keys by prefix needs feature level 3; nothing was changed. Finish "
-                   "the upgrade, or restore under another name with --as"};
     if (!options_.may_replace || !options_.may_replace(occupied))
       return not_replaced(options_, occupied);
     if (!doubt_.empty())
@@ -269,9 +260,9 @@ class RestoreRun {
     if (status)
       status = raise_era(cluster_, environment_,
                          era_to_exceed(manifest_, options_.buckets.empty(), info_));
-    if (status) status = guard_.lock(info_, manifest_.buckets, options_);
+    if (status) status = guard_.lock(manifest_.buckets, options_);
     if (!status) return status.error();
-    if (!guard_.is_locked() || first->occupied.size() == first->states.size()) return first;
+    if (first->occupied.size() == first->states.size()) return first;
     // Until they were locked, clients could write to the buckets that were found empty.
     Result<RestorePlan> second = plan();
     if (second) limit_shards(second->setups, *shards);
@@ -283,7 +274,7 @@ class RestoreRun {
   Status prepare_buckets() {
     const Result<RestorePlan> planned = plan_and_lock();
     if (!planned) return planned.error();
-    Status status = check_removals(cluster_, repository_, info_, options_, *planned);
+    Status status = check_removals(cluster_, repository_, options_, *planned);
     if (status) status = guard_.await_follower(info_, *planned, options_);
     if (status && environment_.interrupted()) status = interruption();
     // From here on, prune keeps the backup, and a repeated restore knows which one it was.
@@ -317,13 +308,9 @@ class RestoreRun {
   Status check_writes(const std::vector<BucketState>& states) {
     const Result<ClusterInfo> now = info_with_settled_time(cluster_, environment_);
     if (!now) return now.error();
-    std::vector<BucketBackup> created;
     for (std::size_t i = 0; i < states.size(); ++i) {
       BucketInfo bucket = states[i].info;
-      if (!is_kept(states[i])) {
-        bucket = with_default_replication(manifest_.buckets[i].info, bucket);
-        created.push_back({bucket});
-      }
+      if (!is_kept(states[i])) bucket = with_default_replication(manifest_.buckets[i].info, bucket);
       // A region may be unreachable for days, so retries would not get such a restore finished.
       Status fits =
           journal_.into_empty && now->regions.empty() ? Status() : check_quorums(bucket, *now);
@@ -331,7 +318,7 @@ class RestoreRun {
         fits = check_value_size(bucket, survey_->largest_values[i]);
       if (!fits) return fits;
     }
-    return check_strong_creation(created, *now);
+    return {};
   }
 
   Status load_chunks() {
@@ -450,7 +437,7 @@ class RestoreRun {
     }
     // Before the users are imported, which may take the permission away.
     const auto unlock = [this] { return guard_.unlock(); };
-    IndexRestore indexes{info_, manifest_.buckets, *states};
+    IndexRestore indexes{manifest_.buckets, *states};
     if (!options_.prefix.empty())
       indexes.may_add = [this](const BucketState& state) { return may_add_indexes(state); };
     Status indexed = restore_indexes(cluster_, environment_, indexes, unlock);

@@ -43,8 +43,6 @@ struct RestoreOptions {
   bool ignore_unreachable = false;  ///< Restore by prefix although unreachable nodes may undo it.
   /// For messages: the command that restores a bucket as a whole from this source. May be null.
   std::function<std::string(const std::string&)> whole_restore_command{};
-  /// Fails unless a cluster at this feature level can have the table. May be null.
-  std::function<Status(const SavedTable&, std::uint32_t)> check_table{};
   std::string destination{};  ///< As the cluster records it. May be empty.
 };
 
@@ -76,7 +74,7 @@ struct RestoreReport {
 /// hold exactly what it wrote. One that replaced keys needs the permission again. Errors that leave
 /// the cluster unchanged: exists for non-empty buckets that may not be replaced; corruption if a
 /// backup that would replace some is damaged or lacks table definitions; those of
-/// check_bucket_type(), check_table_levels() and check_regions().
+/// check_bucket_type() and check_regions().
 Result<RestoreReport> restore_backup(Cluster& cluster, Repository& repository,
                                      const RestoreOptions& options);
 

@@ -9,7 +9,6 @@
 #include "backup/operations/source_gaps.hpp"
 #include "backup/operations/table_definitions.hpp"
 #include "backup/operations/verify.hpp"
-#include "base/feature.hpp"
 #include "base/quorum_counts.hpp"
 #include "runtime/backup_records.hpp"
 
@@ -56,10 +55,8 @@ Status check_regional_quorums(const std::string& bucket, const nlohmann::json& p
 void add_to_survey(SelectionSurvey& survey, std::size_t bucket, const BackupRecord& record,
                    WallTime now) {
   ++survey.keys;
-  std::size_t values = 0;
   for (const RecordValue& value : record.values) {
     if (value.expires != 0 && value.expires <= now) continue;
-    survey.most_values = std::max(survey.most_values, ++values);
     survey.largest_values[bucket] = std::max(survey.largest_values[bucket], value.bytes.size());
     if (value.expires != 0) survey.next_expiry = std::min(survey.next_expiry, value.expires);
   }
@@ -142,28 +139,8 @@ Result<SelectionSurvey> survey_selection(Repository& repository, const Manifest&
   return survey;
 }
 
-Status check_field_expiries(Repository& repository, const Manifest& manifest,
-                            const RestoreOptions& options, const ClusterInfo& cluster) {
-  // A cluster without types fails check_bucket_type().
-  if (supports(cluster.feature_level, Feature::field_expiry) ||
-      !supports(cluster.feature_level, Feature::bucket_types))
-    return {};
-  Manifest documents{manifest.summary};
-  for (const BucketBackup& bucket : manifest.buckets)
-    if (bucket_type(bucket.info) == "document") documents.buckets.push_back(bucket);
-  if (documents.buckets.empty()) return {};
-  const auto survey = survey_selection(repository, documents, options, cluster.time);
-  if (!survey) return survey.error();
-  if (survey->most_values <= 1) return {};
-  return Error{ErrorCode::unsupported,
-               "restoring a document whose fields expire at different times needs feature level 4; "
-               "nothing was changed. Finish the upgrade, or select other buckets with --bucket"};
-}
-
 Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& environment,
-                                           const ClusterInfo& info, const Manifest& manifest) {
-  if (!supports(info.feature_level, Feature::access_control))
-    return Error{ErrorCode::unsupported, "--users needs feature level 2; nothing was changed"};
+                                           const Manifest& manifest) {
   const Result<Caller> caller = with_retries(environment, [&] { return cluster.caller(); });
   if (!caller) return caller.error();
   if (!caller->may_import_access)
@@ -198,12 +175,12 @@ Result<unsigned> fit_setups(Cluster& cluster, Environment& environment,
   }
 }
 
-Status check_removals(Cluster& cluster, Repository& repository, const ClusterInfo& info,
-                      const RestoreOptions& options, const RestorePlan& plan) {
-  if (options.prefix.empty() || !supports(info.feature_level, Feature::pending_records)) return {};
+Status check_removals(Cluster& cluster, Repository& repository, const RestoreOptions& options,
+                      const RestorePlan& plan) {
+  if (options.prefix.empty()) return {};
   for (const BucketState& state : plan.states) {
     if (!std::ranges::binary_search(plan.occupied, state.info.name)) continue;
-    RestoreTarget keys(cluster, repository, state.info, stored_prefix(state.info, options), true);
+    RestoreTarget keys(cluster, repository, state.info, stored_prefix(state.info, options));
     if (const Status removable = keys.check_removable(); !removable)
       return cannot_restore(state.info.name, removable.error());
   }
@@ -216,18 +193,6 @@ void warn_of_unreachable_regions(Environment& environment, const ClusterInfo& in
       environment.notify("warning: region " + region.name +
                          " is unreachable, and may still be serving clients: its writes to the "
                          "restored buckets are discarded too, until the link returns");
-}
-
-Status check_merge(const BucketInfo& source, const BucketState& target,
-                   const ClusterInfo& cluster) {
-  Status same = check_same_type(source, target.info);
-  if (!same || !target.info.strong || target.empty ||
-      supports(cluster.feature_level, Feature::prefix_restore))
-    return same;
-  return Error{ErrorCode::unsupported,
-               "restoring by prefix into strong bucket " + target.info.name +
-                   ", which is not empty, needs feature level 3; nothing was changed. Finish the "
-                   "upgrade, or restore under another name with --as"};
 }
 
 Status check_quorums(const BucketInfo& bucket, const ClusterInfo& cluster) {

@@ -25,22 +25,16 @@ struct SelectionSurvey {
   std::uint64_t keys = 0;
   std::vector<std::size_t> largest_values{};  ///< Bytes, for each bucket.
   WallTime next_expiry = std::numeric_limits<WallTime>::max();
-  bool intact = true;           ///< Otherwise the damaged chunks are left out of the above.
-  std::size_t most_values = 0;  ///< Of one key, not counting those that have expired.
+  bool intact = true;  ///< Otherwise the damaged chunks are left out of the above.
 };
 
 /// Reads all chunks of `manifest`. `next_expiry` is the first after `now`.
 Result<SelectionSurvey> survey_selection(Repository& repository, const Manifest& manifest,
                                          const RestoreOptions& options, WallTime now);
 
-/// Error unsupported if a selected document has fields with different expiries, and the cluster
-/// cannot restore them. Reads the chunks of documents only in such a cluster.
-Status check_field_expiries(Repository& repository, const Manifest& manifest,
-                            const RestoreOptions& options, const ClusterInfo& cluster);
-
-/// The users and roles of `manifest` that the caller may import. Errors: unsupported, denied.
+/// The users and roles of `manifest` that the caller may import. Error denied.
 Result<AccessImport> prepare_access_import(Cluster& cluster, Environment& environment,
-                                           const ClusterInfo& info, const Manifest& manifest);
+                                           const Manifest& manifest);
 
 /// Applies the highest limit_shards() with which the cluster would accept all new properties, and
 /// returns that limit, or the error with which it would reject a bucket even with a single shard.
@@ -49,15 +43,12 @@ Result<unsigned> fit_setups(Cluster& cluster, Environment& environment,
 
 /// RestoreTarget::check_removable() for each bucket in which a restore by prefix deletes keys. A
 /// value that the deletion misses would reappear among the restored keys.
-Status check_removals(Cluster& cluster, Repository& repository, const ClusterInfo& info,
-                      const RestoreOptions& options, const RestorePlan& plan);
+Status check_removals(Cluster& cluster, Repository& repository, const RestoreOptions& options,
+                      const RestorePlan& plan);
 
 void warn_of_unreachable_regions(Environment& environment, const ClusterInfo& info);
 
 // The rest is pure code. `bucket` has the properties with which its keys will be written.
-
-/// check_same_type(), and error unsupported if the target may have keys that cannot be seen.
-Status check_merge(const BucketInfo& source, const BucketState& target, const ClusterInfo& cluster);
 
 /// Error busy if some keys of an ordinary bucket may lack a quorum on the nodes that are up, in any
 /// of its regions.

@@ -5,7 +5,6 @@
 #include "backup/operations/restore_tables.hpp"
 #include "backup/operations/restore_target.hpp"
 #include "backup/operations/segment_plan.hpp"
-#include "base/feature.hpp"
 #include "base/hash.hpp"
 
 #include <algorithm>
@@ -133,8 +132,7 @@ class GroupComparison {
   }
 
   Status read_alone() {
-    RestoreTarget target(cluster_, repository_, *buckets_.front().target, buckets_.front().prefix,
-                         supports(options_.feature_level, Feature::prefix_restore));
+    RestoreTarget target(cluster_, repository_, *buckets_.front().target, buckets_.front().prefix);
     return about(0, target.scan([this](std::string_view records) -> Result<bool> {
       balances_.front().subtract(records);
       return true;
@@ -204,7 +202,7 @@ Result<bool> matches_restored(Cluster& cluster, Repository& repository,
   for (std::span<const RestoredBucket> rest = ordinary; !rest.empty();) {
     const auto group = rest.first(std::min(rest.size(), scan_buckets_max));
     rest = rest.subspan(group.size());
-    if (!supports(options.feature_level, Feature::backup_scans) || !is_worth_one_pass(group)) {
+    if (!is_worth_one_pass(group)) {
       alone.insert(alone.end(), group.begin(), group.end());
       continue;
     }

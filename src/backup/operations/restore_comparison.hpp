@@ -26,14 +26,13 @@ struct RestoredBucket {
 
 struct ComparisonOptions {
   const MasterKey* key = nullptr;
-  unsigned feature_level = 0;
   unsigned workers = 1;
   std::function<WallTime()> now{};  ///< The cluster's time. Thread-safe.
 };
 
 /// Whether the keys are what the restore left, so that continuing it neither overwrites nor misses
 /// anything. Values that may expire during the comparison are left out. False also if more than
-/// 4 million values were in progress. From feature level 4, large buckets are read in one pass.
+/// 4 million values were in progress. Large buckets are read in one pass.
 Result<bool> matches_restored(Cluster& cluster, Repository& repository,
                               std::span<const RestoredBucket> buckets,
                               const ComparisonOptions& options);

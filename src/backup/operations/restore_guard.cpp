@@ -4,7 +4,6 @@
 #include "backup/operations/catalog.hpp"
 #include "backup/operations/restore_target.hpp"
 #include "backup/operations/unsaved_changes.hpp"
-#include "base/feature.hpp"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -23,10 +22,9 @@ Status RestoreGuard::retried(const Attempt& attempt) {
   return with_retries(environment_, attempt);
 }
 
-Status RestoreGuard::lock(const ClusterInfo& info, std::span<const BucketBackup> buckets,
-                          const RestoreOptions& options) {
+Status RestoreGuard::lock(std::span<const BucketBackup> buckets, const RestoreOptions& options) {
   constexpr std::size_t buckets_per_request = 1000;
-  if (!supports(info.feature_level, Feature::bucket_replacement) || buckets.empty()) return {};
+  if (buckets.empty()) return {};
   const Result<ClusterInfo> now = with_retries(environment_, [&] { return cluster_.info(); });
   if (!now) return now.error();
   std::set<std::string> restoring;
@@ -79,7 +77,7 @@ Status RestoreGuard::check_absent_writers(std::span<const BucketBackup> buckets,
 
 Status RestoreGuard::await_follower(const ClusterInfo& info, const RestorePlan& plan,
                                     const RestoreOptions& options) {
-  // A follower of release 0.6.0 does not hurry, and by default writes every ten seconds.
+  // Longer than a follower's default interval between writes.
   constexpr Duration patience = std::chrono::seconds(12);
   if (options.discard_unsaved) return {};
   std::vector<UnsavedChanges::Selection> replaced;
@@ -107,7 +105,6 @@ Status RestoreGuard::unlock() {
 
 // The requests that truncate and configure a bucket name no lock.
 Status RestoreGuard::confirm_lock(const BucketInfo& bucket) {
-  if (id_ == 0) return {};
   const RecordBatch nothing{
       .bucket = bucket.name, .generation = bucket.generation, .remove = true, .lock = id_};
   return retried([&] {
@@ -123,7 +120,7 @@ bool RestoreGuard::has_lost_locks() const {
 }
 
 Error RestoreGuard::explain_difference() const {
-  if (id_ == 0 || has_lost_locks())
+  if (has_lost_locks())
     return {ErrorCode::stale_epoch,
             "keys with that prefix differ from the backup: another restore, a client or a pending "
             "hint changed them. Stop other writers, wait until ouro hints list shows no hints, and "
@@ -137,21 +134,15 @@ Error RestoreGuard::explain_difference() const {
 Status RestoreGuard::prepare(const BucketSetup& bucket, const BucketState& target) {
   for (const std::string& warning : bucket.warnings) environment_.notify(warning);
   const Preparation& steps = bucket.steps;
-  if (steps.drop && whole_) {
+  if (steps.drop) {  // never in a restore by prefix, which keeps every bucket that exists
     if (!target.empty) note_emptied(bucket.name);
     return retried([&] { return cluster_.replace(id_, bucket.name, bucket.properties); });
   }
   Status status = steps == Preparation() ? Status() : confirm_lock(target.info);
-  if (status && (steps.drop || steps.truncate))
-    status = retried([&] { return cluster_.drop(bucket.name, steps.truncate); });
+  if (status && steps.truncate) status = retried([&] { return cluster_.drop(bucket.name, true); });
   if (status && !target.empty) note_emptied(bucket.name);
   if (!status || !steps.configure) return status;
-  status = retried([&] { return cluster_.configure(bucket.name, bucket.properties); });
-  if (!status && steps.drop && target.info.configured)
-    environment_.notify("warning: bucket " + bucket.name +
-                        " was dropped and may now be an ordinary bucket with the default "
-                        "properties; keep its clients stopped until the restore has finished");
-  return status;
+  return retried([&] { return cluster_.configure(bucket.name, bucket.properties); });
 }
 
 void RestoreGuard::warn_of_failure() const {

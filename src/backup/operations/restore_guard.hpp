@@ -13,9 +13,8 @@
 
 namespace ouro::backup {
 
-/// The locks of one run of a restore, and the bucket changes that it makes under them. Below
-/// feature level 4 there are no locks, and a bucket is replaced in two steps. For one thread;
-/// borrows its arguments.
+/// The locks of one run of a restore, and the bucket changes that it makes under them. For one
+/// thread; borrows its arguments.
 class RestoreGuard {
  public:
   RestoreGuard(Cluster& cluster, Repository& repository)
@@ -23,8 +22,7 @@ class RestoreGuard {
 
   /// Locks the selected keys of `buckets`, and takes over the locks of an interrupted run.
   /// Error busy if unreachable nodes could undo a restore by prefix.
-  Status lock(const ClusterInfo& info, std::span<const BucketBackup> buckets,
-              const RestoreOptions& options);
+  Status lock(std::span<const BucketBackup> buckets, const RestoreOptions& options);
   /// Waits briefly until the follower has saved the keys that `plan` replaces. Call it before and
   /// after lock(). Error exists.
   Status await_follower(const ClusterInfo& info, const RestorePlan& plan,

@@ -1,7 +1,6 @@
 #include "backup/operations/restore_indexes.hpp"
 
 #include "backup/operations/restore_target.hpp"
-#include "base/feature.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -46,13 +45,6 @@ Status restore_indexes_of(Cluster& cluster, Environment& environment, const Inde
       if (!present->contains(name) || present->at(name) != definition)
         environment.notify("warning: bucket " + source.name +
                            " keeps its indexes, and lacks this one of the backup: " + definition);
-    return {};
-  }
-  const Status able = require(restore.info.feature_level,
-                              source.strong ? Feature::strong_indexes : Feature::indexes, "each");
-  if (!wanted->empty() && !able) {
-    environment.notify("warning: the indexes of bucket " + source.name +
-                       " were not restored, because " + able.error().message);
     return {};
   }
   for (const auto& index : *present) {

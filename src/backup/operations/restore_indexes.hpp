@@ -10,7 +10,6 @@
 namespace ouro::backup {
 
 struct IndexRestore {
-  const ClusterInfo& info;
   const std::vector<BucketBackup>& sources;
   const std::vector<BucketState>& targets;  ///< One for each source.
   /// Set in a restore by prefix, which drops no index. Decides whether a target that has only

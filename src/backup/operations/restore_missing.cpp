@@ -10,7 +10,6 @@
 #include "backup/operations/restore_target.hpp"
 #include "backup/operations/table_definitions.hpp"
 #include "backup/timeline/timeline_store.hpp"
-#include "base/feature.hpp"
 
 #include <fmt/format.h>
 
@@ -58,8 +57,6 @@ class MissingKeysRun {
     if (!info) return info.error();
     info_ = *info;
     const Duration began = environment_.elapsed();
-    Status status = require(info_.feature_level, Feature::continuous_backup, "--only-missing");
-    if (!status) return status;
     if (is_suspiciously_ahead(info_, repository_.now()))
       return time_is_ahead(info_, repository_.now());
     if (const Result<bool> locked = repository_.lock_for_reading(); !locked) return locked.error();
@@ -77,6 +74,7 @@ class MissingKeysRun {
         read_targets(cluster_, environment_, manifest_.buckets, {options_.workers, true});
     if (!targets) return targets.error();
     targets_ = *std::move(targets);
+    Status status;
     for (std::size_t i = 0; status && i < targets_.size(); ++i) status = plan_bucket(i);
     if (!status) return status;
     status = run_parallel(tasks_.size(), options_.workers,

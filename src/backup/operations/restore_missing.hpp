@@ -7,7 +7,7 @@ namespace ouro::backup {
 
 /// Clients keep using the buckets, and each key is written by itself. There is no journal: a
 /// repeated run finds the keys that are done. Buckets and tables that no longer exist go through
-/// restore_backup(). Ignores `options.may_replace`, and needs feature level 6.
+/// restore_backup(). Ignores `options.may_replace`.
 Result<RestoreReport> restore_missing(Cluster& cluster, Repository& repository,
                                       const RestoreOptions& options);
 

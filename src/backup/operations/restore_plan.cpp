@@ -2,12 +2,10 @@
 
 #include "backup/operations/bucket_regions.hpp"
 #include "base/coding.hpp"
-#include "base/feature.hpp"
 #include "base/hash.hpp"
 #include "runtime/record_parts.hpp"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -38,8 +36,7 @@ void append_tasks(std::vector<ChunkTask>& tasks, std::size_t index, const Bucket
       tasks.push_back({index, &chunk, segment.bytes / segment.chunks.size()});
 }
 
-Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes,
-                                        std::uint32_t feature_level) {
+Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes) {
   nlohmann::json properties = nlohmann::json::parse(bucket.properties, nullptr, false);
   if (!properties.is_object())
     return Error{ErrorCode::corruption,
@@ -61,22 +58,6 @@ Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes
     fitted.warnings.push_back(fmt::format(
         "warning: strong bucket {} gets regions={}, because n must be odd", bucket.name, regions));
   }
-  if (!supports(feature_level, Feature::shard_growth)) {
-    constexpr unsigned fixed_shards_max = 64;
-    const bool has_too_many =
-        properties.contains("shards") && properties.at("shards") > fixed_shards_max;
-    if (has_too_many) properties["shards"] = fixed_shards_max;
-    if (properties.erase("shard_mib") > 0 || has_too_many)
-      fitted.warnings.push_back(
-          fmt::format("warning: at feature level {}, strong bucket {} has at most {} shards and "
-                      "does not grow by size",
-                      feature_level, bucket.name, fixed_shards_max));
-  }
-  for (const char* const name : {"history", "history_mib", "old_values", "aws_settings"})
-    if (!supports(feature_level, Feature::history) && properties.erase(name) > 0)
-      fitted.warnings.push_back(
-          fmt::format("warning: at feature level {}, bucket {} is restored without its property {}",
-                      feature_level, bucket.name, name));
   fitted.final = properties.dump();
   // The limit may have been lowered after larger values were written. Ordinary buckets waive it.
   const bool has_items = properties.contains("type") && properties.at("type") == "dynamodb";
@@ -136,8 +117,7 @@ Preparation prepare_bucket(const BucketInfo& source, const std::string& properti
 Result<BucketSetup> plan_setup(const BucketInfo& source, const BucketState& target,
                                const ClusterInfo& cluster, bool by_prefix) {
   const BucketInfo bucket = with_default_replication(source, target.info);
-  const Result<FittedProperties> fitted =
-      fit_properties(bucket, nodes_for(bucket, cluster), cluster.feature_level);
+  const Result<FittedProperties> fitted = fit_properties(bucket, nodes_for(bucket, cluster));
   if (!fitted) return fitted.error();
   const std::string& wanted = by_prefix ? fitted->final : fitted->loading;
   BucketSetup setup{bucket.name, wanted, prepare_bucket(bucket, wanted, target), fitted->warnings};
@@ -174,23 +154,6 @@ void limit_shards(std::vector<BucketSetup>& setups, unsigned shards) {
         "warning: strong bucket {} gets shards={}, because the nodes have no room for {}",
         setup.name, shards, wanted));
   }
-}
-
-Status check_strong_creation(const std::vector<BucketBackup>& buckets, const ClusterInfo& target) {
-  const auto strong =
-      std::ranges::find_if(buckets, [](const BucketBackup& bucket) { return bucket.info.strong; });
-  if (strong == buckets.end()) return {};
-  if (!supports(target.feature_level, Feature::strong_buckets))
-    return Error{ErrorCode::unsupported,
-                 fmt::format("cannot restore strong bucket {} at feature level {}; nothing was "
-                             "changed. Finish the upgrade, or select other buckets with --bucket",
-                             strong->info.name, target.feature_level)};
-  // From that level on, the cluster's own check of the restore counts the holders of each arc.
-  if (target.unreachable.empty() || supports(target.feature_level, Feature::arc_holders)) return {};
-  return Error{ErrorCode::busy,
-               fmt::format("cannot restore strong bucket {} while a member is unreachable ({}); "
-                           "nothing was changed. Start it, or restore the link to it",
-                           strong->info.name, fmt::join(target.unreachable, ", "))};
 }
 
 std::uint64_t era_to_exceed(const Manifest& manifest, bool whole, const ClusterInfo& target) {

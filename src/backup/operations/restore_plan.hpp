@@ -34,8 +34,7 @@ struct FittedProperties {
   std::vector<std::string> warnings{};  ///< One for each kind of change.
 };
 /// Error corruption if the properties are not a JSON object.
-Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes,
-                                        std::uint32_t feature_level);
+Result<FittedProperties> fit_properties(const BucketInfo& bucket, unsigned nodes);
 
 /// `source` as it is restored into `target`. A bucket that followed its cluster's defaults gets the
 /// replica count and the quorums of the target's defaults.
@@ -85,10 +84,6 @@ struct RestorePlan {
   std::vector<std::string> occupied{};  ///< The names of those that have keys to replace, in order.
   std::vector<BucketSetup> setups{};    ///< One for each of `states`.
 };
-
-/// Whether the target can create the strong buckets among `buckets` now. Errors: unsupported for
-/// its feature level; busy if a member is unreachable.
-Status check_strong_creation(const std::vector<BucketBackup>& buckets, const ClusterInfo& target);
 
 /// The era that the target's new strong buckets must exceed, so that their ETags and fencing tokens
 /// are above those of the backup's cluster. 0 if they already would. `manifest` has the selected

@@ -102,17 +102,6 @@ bool has_tables_of(const BucketInfo& source, const BucketInfo& target) {
                                &SavedTable::name);
 }
 
-Status check_table_levels(const BucketInfo& source, const RestoreOptions& options,
-                          const ClusterInfo& cluster) {
-  if (!options.check_table) return {};
-  for (const SavedTable& table : source.tables)
-    if (const Status supported = options.check_table(table, cluster.feature_level); !supported)
-      return Error{supported.error().code, "cannot restore table " + table.name + " of bucket " +
-                                               source.name + "; nothing was changed. " +
-                                               supported.error().message};
-  return {};
-}
-
 Status restore_tables(Cluster& cluster, Environment& environment,
                       std::span<const BucketBackup> sources, TableRestore step) {
   for (const BucketBackup& source : sources) {

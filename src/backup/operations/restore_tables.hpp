@@ -34,10 +34,6 @@ namespace ouro::backup {
 /// Whether `target` has a table for each name in `source`.
 [[nodiscard]] bool has_tables_of(const BucketInfo& source, const BucketInfo& target);
 
-/// Fails if a table of `source` needs a higher feature level than the cluster has.
-Status check_table_levels(const BucketInfo& source, const RestoreOptions& options,
-                          const ClusterInfo& cluster);
-
 /// Takes `step` for every table, and waits until that is done. `step.table` and `step.bucket` are
 /// ignored.
 Status restore_tables(Cluster& cluster, Environment& environment,

@@ -12,10 +12,10 @@
 namespace ouro::backup {
 namespace {
 
-Result<std::uint64_t> write_in_parts(Cluster& cluster, RecordBatch batch, unsigned feature_level) {
+Result<std::uint64_t> write_in_parts(Cluster& cluster, RecordBatch batch) {
   RecordIterator first(batch.records);
   if (!first.next() || !needs_parts(first.record())) return cluster.write(batch);
-  for (const std::string& part : record_parts(first.record(), feature_level)) {
+  for (const std::string& part : record_parts(first.record())) {
     batch.records = part;
     Result<std::uint64_t> expired = cluster.write(batch);
     if (!expired) return expired;
@@ -75,7 +75,7 @@ Result<std::uint64_t> write_with_retries(Cluster& cluster, Environment& environm
       if (!now) return now.error();
       if (!now->may_be(target)) return cluster_replaced();
     }
-    return write_in_parts(cluster, batch, target.feature_level);
+    return write_in_parts(cluster, batch);
   });
 }
 
@@ -83,7 +83,7 @@ Status RestoreTarget::scan(const std::function<Result<bool>(std::string_view)>& 
                            bool pending) {
   Environment& environment = repository_.environment();
   PageRequest request{bucket_.name, bucket_.generation};
-  request.leased = sees_leased_ && bucket_.strong;
+  request.leased = bucket_.strong;
   request.pending = pending;
   do {
     if (environment.interrupted()) return interruption();
@@ -117,7 +117,7 @@ Result<bool> RestoreTarget::is_whole_bucket() {
       whole = each.record().key.starts_with(prefix_);
     return whole;
   };
-  RestoreTarget all(cluster_, repository_, bucket_, "", sees_leased_);
+  RestoreTarget all(cluster_, repository_, bucket_, "");
   if (const Status scanned = all.scan(note); !scanned) return scanned.error();
   return whole;
 }
@@ -158,8 +158,7 @@ Status RestoreTarget::remove_keys(std::uint64_t lock) {
 
 Status set_final_properties(Cluster& cluster, Environment& environment, const ClusterInfo& info,
                             const BucketInfo& bucket, const BucketState& target) {
-  const Result<FittedProperties> properties =
-      fit_properties(bucket, nodes_for(bucket, info), info.feature_level);
+  const Result<FittedProperties> properties = fit_properties(bucket, nodes_for(bucket, info));
   if (!properties) return properties.error();
   if (properties->final == properties->loading) return {};
   if (environment.interrupted()) return interruption();

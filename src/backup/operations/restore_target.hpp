@@ -40,18 +40,14 @@ Result<std::uint64_t> write_with_retries(Cluster& cluster, Environment& environm
 class RestoreTarget {
  public:
   RestoreTarget(Cluster& cluster, Repository& repository, const BucketInfo& bucket,
-                std::string_view prefix, bool sees_leased)
-      : cluster_(cluster),
-        repository_(repository),
-        bucket_(bucket),
-        prefix_(prefix),
-        sees_leased_(sees_leased) {}
+                std::string_view prefix)
+      : cluster_(cluster), repository_(repository), bucket_(bucket), prefix_(prefix) {}
 
   /// `pending`: as PageRequest::pending.
   Result<bool> has_keys(bool pending = false);
   /// Whether the bucket has no key without the prefix.
   Result<bool> is_whole_bucket();
-  /// Error stale_epoch if remove_keys() could miss a value. Needs feature level 5.
+  /// Error stale_epoch if remove_keys() could miss a value.
   Status check_removable();
   /// `lock`: as RecordBatch::lock.
   Status remove_keys(std::uint64_t lock);
@@ -65,7 +61,6 @@ class RestoreTarget {
   Repository& repository_;
   const BucketInfo& bucket_;
   std::string_view prefix_;
-  bool sees_leased_;  // see PageRequest::leased
 };
 
 /// Once its keys are written: gives a bucket the limits that it did not have while loading.

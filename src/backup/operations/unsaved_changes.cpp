@@ -186,7 +186,7 @@ Result<std::vector<std::string>> UnsavedChanges::await(std::vector<Selection> se
     if (environment.interrupted()) return interruption();
     last = environment.elapsed() >= deadline;
     Status status = locked ? find_ends(*this, buckets) : Status();
-    // Listing the log is slow. At the end it serves a follower of 0.6.0, which reports rarely.
+    // Listing the log is slow. At the end it covers a follower whose report has not arrived.
     if (status && (first || last)) status = consult_logs(*this, buckets, locked);
     if (status && first && locked) status = mark_reported(*this, buckets);
     const auto now =

@@ -1,11 +1,10 @@
 #include "backup/store/s3_xml.hpp"
 
 #include "backup/store/trimming.hpp"
+#include "runtime/timestamp.hpp"
 
 #include <expat.h>
 
-#include <cstring>
-#include <ctime>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -65,13 +64,8 @@ std::string quotable(std::string text, std::string_view secret) {
 }  // namespace
 
 WallTime parse_aws_time(const std::string& text) {
-  std::tm parts{}, zone{};
-  const char* rest = ::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts);
-  if (rest == nullptr) return 0;
-  if (*rest == '.') rest += 1 + std::strspn(rest + 1, "0123456789");
-  if (*rest != '\0' && ::strptime(rest, "%z", &zone) == nullptr) return 0;
-  const std::time_t seconds = ::timegm(&parts) - zone.tm_gmtoff;
-  return seconds > 0 ? static_cast<WallTime>(seconds) * 1'000'000 : 0;
+  const std::optional<Timestamp> time = parse_timestamp(text);
+  return time && time->unix_ms > 0 ? static_cast<WallTime>(time->unix_ms / 1000) * 1'000'000 : 0;
 }
 
 Result<ObjectListing> parse_s3_listing(std::string_view xml) {

@@ -4,7 +4,6 @@
 #include "backup/operations/cluster_time.hpp"
 #include "backup/operations/source_gaps.hpp"
 #include "backup/timeline/key_counts.hpp"
-#include "base/feature.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -121,7 +120,6 @@ Result<SourceChoice> find_source(Repository& repository, const ClusterInfo& targ
 
 void record_restore_start(Repository& repository, const ClusterInfo& target, const Manifest& source,
                           const std::vector<BucketState>& targets) {
-  if (!supports(target.feature_level, Feature::backup_continuity)) return;
   Manifest record;
   for (const BucketState& each : targets)
     record.buckets.push_back(
@@ -131,7 +129,6 @@ void record_restore_start(Repository& repository, const ClusterInfo& target, con
 
 void record_lineage(Repository& repository, const ClusterInfo& target, const Manifest& source,
                     const std::vector<BucketState>& targets) {
-  if (!supports(target.feature_level, Feature::backup_lineage)) return;
   Manifest record;
   for (std::size_t i = 0; i < targets.size(); ++i)
     record.buckets.push_back(

@@ -9,7 +9,6 @@
 #include "cli/backup/destination.hpp"
 #include "cli/backup/last_backup.hpp"
 #include "cli/backup/process_environment.hpp"
-#include "cli/backup/saved_table.hpp"
 #include "cli/backup/scratch_database.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/process.hpp"
@@ -183,7 +182,6 @@ int run_backup_restore(BackupArguments& arguments) {
   const auto cluster = backup_cluster(arguments.reach);
   if (!cluster) return tell_cluster_error(cluster.error());
   options.workers = arguments.workers;
-  options.check_table = check_saved_table;
   options.destination = recorded_destination(arguments.destination.destination);
   kv::append_escaped(options.escaped_prefix, options.prefix);
   return run_on_destination(

@@ -43,7 +43,7 @@ void record_last_backup(const Reach& reach, const backup::Summary& summary,
   const Result<client::Answer> answer =
       client ? client::send_within_rate_limit([&] { return ask(*client, reach, request); })
              : Result<client::Answer>(client.error());
-  if (answer && (answer->ok() || answer->code == "no_such_route")) return;
+  if (answer && answer->ok()) return;
   say(fmt::format("warning: the backup succeeded, but the cluster's monitoring may not show it: {}",
                   answer ? fmt::format("{} ({} {})", answer->detail, answer->status, answer->code)
                          : answer.error().message));

@@ -12,7 +12,7 @@ namespace ouro::cli {
 std::string recorded_destination(const std::string& destination);
 
 /// `destination` is the command's argument. The backup is valid without the record, so a failure
-/// is only a warning on standard error. A node of a release without the route causes none.
+/// is only a warning on standard error.
 void record_last_backup(const Reach& reach, const backup::Summary& summary,
                         const std::string& destination);
 

@@ -333,7 +333,6 @@ paths:
       operationId: get_all_indexes
       tags: [indexes]
       summary: List the indexes of all buckets
-      description: Needs feature level 5.
       responses:
         "200":
           description: The indexes, by bucket and name.
@@ -366,8 +365,8 @@ paths:
       tags: [buckets]
       summary: Record the lag of a trigger
       description: >-
-        Needs write on the key, history on the table, and feature level 7. Gives 409 for a second lag within the same second, and 422 for a
-        new report if the cluster has 1,000 or the table 32. From feature level 8, the node adds the number of stored dead letters, and
+        Needs write on the key, and history on the table. Gives 409 for a second lag within the same second, and 422 for a
+        new report if the cluster has 1,000 or the table 32. The node adds the number of stored dead letters, and
         the report is removed with its table.
       requestBody:
         required: true
@@ -385,7 +384,7 @@ paths:
       operationId: delete_trigger_report
       tags: [buckets]
       summary: Clear the report of a trigger
-      description: Its lag is not monitored until the next report. Needs delete on the key, and feature level 7.
+      description: Its lag is not monitored until the next report. Needs delete on the key.
       responses:
         "204": { description: No report is recorded. }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -423,7 +422,7 @@ paths:
       operationId: put_index
       tags: [indexes]
       summary: Declare an index
-      description: Configures the bucket if necessary. The nodes build the index in the background. Returns 200 if the same index exists, and 409 exists if it has another definition. Needs feature level 4, or 5 for a strong bucket.
+      description: Configures the bucket if necessary. The nodes build the index in the background. Returns 200 if the same index exists, and 409 exists if it has another definition.
       requestBody: &index_definition
         required: true
         content:
@@ -567,7 +566,7 @@ paths:
       operationId: get_bucket_history
       tags: [scans]
       summary: Show how many of a bucket's changes are retained
-      description: For an eventual bucket, the figures are those of the responding node. A strong bucket needs feature level 6.
+      description: For an eventual bucket, the figures are those of the responding node.
       parameters: [{ $ref: "#/components/parameters/timeout" }]
       responses:
         "200":
@@ -838,7 +837,7 @@ paths:
         "200":
           description: Its properties.
           headers: &accept_patch
-            Accept-Patch: { schema: { type: string }, description: "Present from feature level 6, at which PATCH is available." }
+            Accept-Patch: { schema: { type: string }, description: The media type that PATCH takes. }
           content: { application/json: { schema: { $ref: "#/components/schemas/Bucket" } } }
         4XX: { $ref: "#/components/responses/Problem" }
     put:
@@ -846,8 +845,9 @@ paths:
       tags: [buckets]
       summary: Configure a bucket
       description: >-
-        Omitted properties take the default values, with an Ouro-Warning if that lifts quota, value_max or siblings_max. shards, shard_mib and
-        every property that is newer than release 0.5.0 are kept instead. If the bucket has keys, a new n, or quorums that could miss an acknowledged write, take
+        Omitted properties take the default values, with an Ouro-Warning if that lifts quota, value_max or siblings_max. shards, shard_mib,
+        history, history_mib, old_values and aws_settings are kept instead: shards cannot be merged, and a reset would discard history.
+        If the bucket has keys, a new n, or quorums that could miss an acknowledged write, take
         effect arc by arc after the replicas have caught up; see the change field of the response. Only one change runs at a time (409).
         placement and type can change only while the bucket is empty. Invalid combinations return 422. While a node is unreachable, a configured
         bucket that appears empty cannot change n or placement (409, naming the node), because that node may hold keys.
@@ -866,7 +866,7 @@ paths:
       summary: Change some properties of a bucket
       description: >-
         Like PUT, but omitted properties are kept, also if other requests change them concurrently. Null resets a property other than shards
-        and shard_mib to its default. Needs feature level 6 (422).
+        and shard_mib to its default.
       parameters:
         - *plan_or_warnings
       requestBody: &property_patch
@@ -1057,7 +1057,7 @@ paths:
       operationId: put_last_backup
       tags: [backup]
       summary: Record a successful backup of all buckets
-      description: Replaces the previous record. Do not record a backup of only some buckets, which would hide that full backups have stopped. Needs feature level 3.
+      description: Replaces the previous record. Do not record a backup of only some buckets, which would hide that full backups have stopped.
       requestBody:
         required: true
         content:
@@ -1080,7 +1080,7 @@ paths:
       operationId: delete_last_backup
       tags: [backup]
       summary: Clear the record of the last backup
-      description: Its age is not monitored until another backup is recorded. No backup is deleted. Needs feature level 3.
+      description: Its age is not monitored until another backup is recorded. No backup is deleted.
       responses:
         "204": { description: No backup is recorded. }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -1090,7 +1090,7 @@ paths:
       operationId: put_follower_report
       tags: [backup]
       summary: Record the progress of a continuous backup
-      description: Replaces the previous report. Needs feature level 6.
+      description: Replaces the previous report.
       requestBody:
         required: true
         content:
@@ -1119,7 +1119,7 @@ paths:
       operationId: delete_follower_report
       tags: [backup]
       summary: Clear the report of the continuous backup
-      description: Its lag is not monitored until the next report. Needs feature level 6.
+      description: Its lag is not monitored until the next report.
       responses:
         "204": { description: No report is recorded. }
         4XX: { $ref: "#/components/responses/Problem" }
@@ -1148,7 +1148,7 @@ paths:
       summary: Lock keys for a restore
       description: >-
         Until the restore is deleted, other requests for these keys give 503 restoring. Adds to the locks that the restore has, and takes over
-        those of other restores that cover no other keys. A bucket has at most 64 locks. Needs feature level 4.
+        those of other restores that cover no other keys. A bucket has at most 64 locks.
         Returns 422 if the keys belong to a DynamoDB table that has deletion protection and is not locked already.
         Returns a retryable 409 busy, with the keys locked, until the reachable holders of the buckets have confirmed the lock.
       requestBody:
@@ -1181,7 +1181,7 @@ paths:
       summary: Take a step of a bucket's conversion
       description: >-
         For ouro bucket convert, which copies and verifies the keys between the steps; see docs/reference/conversions.md. A step can be repeated.
-        Returns 409 restore_conflict if another run has taken over, and 422 for a step out of turn. Needs feature level 6.
+        Returns 409 restore_conflict if another run has taken over, and 422 for a step out of turn.
       parameters:
         - { name: step, in: query, required: true, schema: { enum: [plan, begin, stage, drain, remember, replace, revert, finish, cancel] }, description: "plan changes nothing. replace and revert empty the bucket." }
         - { name: lock, in: query, required: true, schema: { type: string }, description: "Identifies the run, like the id of a restore." }
@@ -1263,7 +1263,7 @@ paths:
                   name: { type: string }
                   configured: { type: boolean }
                   generation: { type: integer, format: int64, description: Changes when the bucket is dropped or truncated. }
-                  converted_from: { type: integer, description: "The previous generation, if a conversion at feature level 7 has produced this one." }
+                  converted_from: { type: integer, description: "The previous generation, if a conversion has produced this one." }
                   properties: { $ref: "#/components/schemas/PropertiesWanted" }
                   indexes: { type: array, items: { $ref: "#/components/schemas/IndexDefinition" } }
                   tables:
@@ -1284,7 +1284,7 @@ paths:
       summary: Configure a bucket for a restore
       description: The same as PUT /v1/buckets/{bucket}, for a user with the verb backup.
       parameters:
-        - { name: replace, in: query, schema: { type: string }, description: "The id of the restore that has locked the whole bucket. Deletes all keys in the same step; omitted properties are the defaults. Needs feature level 4." }
+        - { name: replace, in: query, schema: { type: string }, description: "The id of the restore that has locked the whole bucket. Deletes all keys in the same step; omitted properties are the defaults." }
       requestBody: { required: false, content: { application/json: { schema: { $ref: "#/components/schemas/PropertiesWanted" } } } }
       responses:
         "200": *bucket
@@ -1362,9 +1362,9 @@ paths:
       description: >-
         Merges the hints of all nodes and the data of all replicas that respond, and returns each key with all its siblings. Fails with 503
         if an arc has no read quorum. A strong bucket is read whole, in key order, from one cut and without its leased keys; the read
-        fails with 410 if the cut is lost. From feature level 6, the cut survives elections and restarts.
+        fails with 410 if the cut is lost. The cut survives elections and restarts.
       parameters:
-        - { name: Ouro-Backup-Format, in: header, schema: { type: integer, minimum: 0 }, description: "The highest manifest version that the caller writes. If it is absent or below 5, a read of a bucket of type dynamodb without leased=1 begins with an additional, expired record that holds the table definitions." }
+        - &backup_format { name: Ouro-Backup-Format, in: header, schema: { type: integer, minimum: 0 }, description: "The highest manifest version that the caller writes. A bucket of type dynamodb needs at least 5 (422), because its table definitions are not among its records." }
         - { name: generation, in: query, schema: { type: integer, format: int64 }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
         - { name: first, in: query, schema: { type: string, default: "0" }, description: The first token in hexadecimal. }
         - { name: last, in: query, schema: { type: string, default: ffffffffffffffff }, description: The last token. }
@@ -1385,6 +1385,7 @@ paths:
       summary: Restore records
       description: After an error some of the keys may be written. Send the request again with repeated=1.
       parameters:
+        - *backup_format
         - { name: generation, in: query, schema: { type: integer, format: int64 }, description: "Fail with 410 if the bucket was dropped or truncated since it had this generation." }
         - { name: repeated, in: query, schema: { type: boolean }, description: "Read each key first, to replace what an earlier attempt wrote." }
         - { name: append, in: query, schema: { type: boolean }, description: "Add the values as siblings, to restore a large key in parts. After an error, start again with its first part." }
@@ -1415,7 +1416,7 @@ paths:
       summary: Read a page of a token range from several buckets
       description: >-
         Reads like `GET /v1/backup/records/{bucket}`, but passes over the range once for all listed buckets. A bucket that no longer has the
-        listed generation is reported in the page. Strong buckets are rejected. More than one bucket needs feature level 4. Changes nothing.
+        listed generation is reported in the page. Strong buckets are rejected. Changes nothing.
       parameters:
         - { name: first, in: query, schema: { type: string, default: "0" }, description: The first token in hexadecimal. }
         - { name: last, in: query, schema: { type: string, default: ffffffffffffffff }, description: The last token. }
@@ -1553,7 +1554,7 @@ paths:
       summary: Give the metadata a leader after the majority of its voters is lost
       description: >-
         The running member with the most recent log becomes the only voter. All members but `nodes` must respond (409). The same step declares
-        those nodes lost. Changes nothing if there is a leader. Needs feature level 4.
+        those nodes lost. Changes nothing if there is a leader.
       requestBody: { required: true, content: { application/json: { schema: { type: object, required: [nodes, accept_data_loss], properties: { nodes: { type: array, items: { type: string } }, accept_data_loss: { type: boolean, description: Must be true. } } } } } }
       responses: *applied
   /v1/cluster/double:
@@ -1574,7 +1575,7 @@ paths:
       operationId: put_autopilot
       tags: [cluster]
       summary: Turn the autopilot on or off, or change its timers
-      description: Absent fields keep their values. Needs feature level 5.
+      description: Absent fields keep their values.
       requestBody: { required: true, content: { application/json: { schema: { type: object, properties: { enabled: { type: boolean }, down_after_seconds: { type: [integer, "null"], minimum: 1, maximum: 31536000, description: Null means never. }, stable_for_seconds: { type: integer, minimum: 1, maximum: 31536000 } } } } } }
       responses: &autopilot_applied { "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/Applied" } } } }, 4XX: { $ref: "#/components/responses/Problem" }, 5XX: { $ref: "#/components/responses/Problem" } }
   /v1/cluster/autopilot/unmark:
@@ -1626,7 +1627,7 @@ paths:
         5XX: { $ref: "#/components/responses/Problem" }
 
   /v1/hints:
-    get: { operationId: get_hints, tags: [repair], summary: Get the hints waiting for delivery, description: "From feature level 8, the writes of a key are merged, so \"hints\" usually counts keys. The fields that end in _total count writes.", parameters: [{ $ref: "#/components/parameters/node" }], responses: &nodes { "200": { description: One document per node., content: { application/json: { schema: { $ref: "#/components/schemas/NodeDocuments" } } } }, 4XX: { $ref: "#/components/responses/Problem" }, 5XX: { $ref: "#/components/responses/Problem" } } }
+    get: { operationId: get_hints, tags: [repair], summary: Get the hints waiting for delivery, description: "The writes of a key are merged, so \"hints\" usually counts keys. The fields that end in _total count writes.", parameters: [{ $ref: "#/components/parameters/node" }], responses: &nodes { "200": { description: One document per node., content: { application/json: { schema: { $ref: "#/components/schemas/NodeDocuments" } } } }, 4XX: { $ref: "#/components/responses/Problem" }, 5XX: { $ref: "#/components/responses/Problem" } } }
   /v1/hints/pause:
     post: { operationId: pause_hints, tags: [repair], summary: Pause hint delivery, requestBody: &target { required: false, content: { application/json: { schema: { type: object, properties: { target: { type: string }, region: { type: string, description: "Only for a sync, in place of target." }, quorum: { type: boolean, description: "Only for a sync. Ignores unreachable nodes if they are fewer than a write quorum in every arc." }, timeout_ms: { type: integer } } } } } }, responses: *open }
   /v1/hints/resume:
@@ -1720,7 +1721,7 @@ paths:
                   bucket: { type: string }
                   keys: { type: integer, format: int64 }
                   bytes: { type: integer, format: int64, description: "Of the keys and their values, for one replica and before compression." }
-                  accuracy: { enum: [counted, sampled, lower_bound], description: How the number of keys was obtained. }
+                  accuracy: { enum: [counted, sampled], description: How the number of keys was obtained. }
                   partial: { type: boolean, description: "A node or shard did not report, and the result is extrapolated from the others; or hints wait for delivery." }
         4XX: { $ref: "#/components/responses/Problem" }
   /v1/hot-keys:
@@ -1744,11 +1745,11 @@ paths:
       operationId: get_arcs
       tags: [node]
       summary: Get the load and size of each arc replica
-      description: 'Columns: "reads" and "writes" are per second, "bytes" is null until measured, and "hints" counts the hints held for other nodes. From release 0.5.0, "measuring" is true while "bytes" is being renewed, "largest_arc_bucket" names the bucket that fills most of the largest arc or is empty, and "table_bytes" is the size of the table files that hold arcs, which excludes strong buckets.'
+      description: 'Columns: "reads" and "writes" are per second, "bytes" is null until measured, and "hints" counts the hints held for other nodes. "measuring" is true while "bytes" is being renewed, "largest_arc_bucket" names the bucket that fills most of the largest arc or is empty, and "table_bytes" is the size of the table files that hold arcs, which excludes strong buckets.'
       parameters: [{ $ref: "#/components/parameters/node" }]
       responses: *nodes
   /v1/transfers/incoming:
-    get: { operationId: get_incoming, tags: [cluster], summary: Get the arcs and shards that each node is receiving, description: "The `fraction` of an arc is how much of it has arrived, from 0 to 1. Releases before 0.4.0 omit it.", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
+    get: { operationId: get_incoming, tags: [cluster], summary: Get the arcs and shards that each node is receiving, description: "The `fraction` of an arc is how much of it has arrived, from 0 to 1.", parameters: [{ $ref: "#/components/parameters/node" }], responses: *nodes }
   /v1/log:
     get:
       operationId: get_log
@@ -1813,10 +1814,10 @@ paths:
                   users: *usage
                   stored:
                     type: object
-                    description: The estimated size of all buckets, uncompressed, with each key counted once. From release 0.8.0.
-                    required: [bytes, partial]
+                    description: The estimated size of all buckets, uncompressed, with each key counted once.
+                    required: [keys, bytes, partial]
                     properties:
-                      keys: { type: integer, format: int64, description: Absent while a node runs an older release. }
+                      keys: { type: integer, format: int64 }
                       bytes: { type: integer, format: int64 }
                       partial: { type: boolean, description: "A node did not report, or a part of a bucket has not been measured yet." }
                   partial: { type: boolean, description: A node did not report. }
@@ -1922,7 +1923,7 @@ paths:
       operationId: put_user
       tags: [auth]
       summary: Create or replace a user
-      description: An omitted rate_limit or byte_rate_limit is removed, with an Ouro-Warning. Every property that is newer than release 0.5.0 is kept unless it is named.
+      description: An omitted rate_limit or byte_rate_limit is removed, with an Ouro-Warning.
       requestBody: { required: true, content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
       responses:
         "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
@@ -1935,7 +1936,7 @@ paths:
       summary: Change some properties of a user
       description: >-
         Omitted properties are kept, also if other requests change them concurrently. Null removes a limit, and roles replaces the whole list.
-        The user must exist (404). Needs feature level 6 (422).
+        The user must exist (404).
       requestBody: *property_patch
       responses:
         "200": { description: Success., content: { application/json: { schema: { $ref: "#/components/schemas/User" } } } }
@@ -2003,7 +2004,6 @@ paths:
       operationId: put_revocation
       tags: [auth]
       summary: Revoke the client certificates that have this key
-      description: Needs feature level 3.
       responses:
         "200": { description: It was revoked before., content: { application/json: { schema: { $ref: "#/components/schemas/Revocation" } } } }
         "201": { description: Revoked., content: { application/json: { schema: { $ref: "#/components/schemas/Revocation" } } } }
@@ -2052,7 +2052,7 @@ paths:
       operationId: call_default_dynamodb
       tags: [dynamodb]
       summary: Run a DynamoDB operation on the bucket dynamodb
-      description: Also accepts AWS Signature Version 4. Needs feature level 5.
+      description: Also accepts AWS Signature Version 4.
       parameters: [{ name: X-Amz-Target, in: header, required: true, schema: { type: string }, example: DynamoDB_20120810.ListTables }]
       requestBody: { required: true, content: &aws_json { application/x-amz-json-1.0: {} } }
       responses:
@@ -2233,7 +2233,7 @@ components:
         name: { type: string }
         roles: { type: array, items: { type: string } }
         rate_limit: { type: integer, minimum: 0, description: "Requests per second on each node; 0 or absent for no limit." }
-        byte_rate_limit: { type: integer, format: int64, minimum: 0, description: "Bytes of request and response bodies per second on each node; 0 or absent for no limit. Needs feature level 5." }
+        byte_rate_limit: { type: integer, format: int64, minimum: 0, description: "Bytes of request and response bodies per second on each node; 0 or absent for no limit." }
         pending: { $ref: "#/components/schemas/Pending" }
     TokenRequest:
       type: object
@@ -2241,7 +2241,7 @@ components:
       properties:
         user: { type: string }
         ttl: { type: integer, minimum: 1, description: "Seconds. Without it the token does not expire." }
-        aws: { type: boolean, description: "Create AWS keys for the DynamoDB API instead of a bearer token. Needs feature level 5." }
+        aws: { type: boolean, description: "Create AWS keys for the DynamoDB API instead of a bearer token." }
     Token:
       type: object
       required: [id, user, created]
@@ -2409,7 +2409,7 @@ components:
         name: { type: string, description: Ignored in a request. }
         fields: &index_fields { type: array, minItems: 1, maxItems: 4, items: { type: string }, description: "Dotted paths; a backslash escapes. A leading - makes a field descending." }
         delimiter: &index_delimiter { type: string, description: "Each key prefix up to its first occurrence is indexed separately. Keys without it are omitted." }
-        ignore_case: &index_ignore_case { type: array, items: { type: string }, description: The fields whose letter case is ignored. Needs feature level 5. }
+        ignore_case: &index_ignore_case { type: array, items: { type: string }, description: The fields whose letter case is ignored. }
         unique: &index_unique { type: boolean, description: "Strong buckets: a write that gives two keys the same values fails with 409 unique_violation." }
         prefix: &index_prefix { type: string, description: "Strong buckets: only the keys with this prefix are indexed." }
     KeyAttribute:
@@ -2453,7 +2453,7 @@ components:
         prefix: *index_prefix
         duplicates: { type: array, items: { type: string }, description: "If it has failed: two keys with the same value, or one with invalid JSON or too many values, written as in oversized. Empty unless the user may list and read the bucket." }
         bucket: { type: string, description: Only in the list of all buckets' indexes. }
-        version: { type: integer, description: "1 if it was created below feature level 5, otherwise 2." }
+        version: { type: integer, description: "2, or 1 for an index that is stored in the first format. Create it again to change that." }
         unchecked: { type: array, items: { type: string }, description: "Present if a unique index cannot check stored keys, which have a byte order mark or an object in an indexed field. Listed as in oversized." }
         oversized: { type: array, items: { type: string }, description: "Present if keys exceed the limits of the index. The first 10, or none if the user may not list the bucket. A key that is not UTF-8 is written as base64: and its encoding." }
         state: { enum: [building, ready, failed], description: "ready: all reachable replicas, or all shards, have built it. Only a unique index can fail." }
@@ -2726,22 +2726,22 @@ components:
         pr: { type: integer, minimum: 0 }
         pw: { type: integer, minimum: 0 }
         conflict: { enum: [siblings, lww, strong], description: "siblings returns all concurrent values; lww returns only the latest; strong orders all writes by Raft." }
-        type: { enum: [value, document, counter, set, dynamodb], description: "What the keys hold. dynamodb implies conflict strong and needs feature level 5. Documents, counters and sets need feature level 3, cannot be a default, and exclude lww, strong and require_context. Can change only while the bucket is empty. Responses omit it below feature level 3." }
-        shards: { enum: [1, 2, 4, 8, 16, 32, 64, 128, 256], description: "The minimum number of Raft groups of a strong bucket; default 1. From feature level 5, raising it makes the bucket grow, and omitting it keeps it. Absent for other buckets." }
-        shard_mib: { type: integer, minimum: 0, maximum: 1048576, description: "A strong bucket doubles its shards when most are larger. 0: never. Default 2048 for type dynamodb and for a new bucket without shards and watch, otherwise 0. Omitting it later keeps it. Needs feature level 5." }
+        type: { enum: [value, document, counter, set, dynamodb], description: "What the keys hold. dynamodb implies conflict strong. Documents, counters and sets cannot be a default, and exclude lww, strong and require_context. Can change only while the bucket is empty." }
+        shards: { enum: [1, 2, 4, 8, 16, 32, 64, 128, 256], description: "The minimum number of Raft groups of a strong bucket; default 1. Raising it makes the bucket grow, and omitting it keeps it. Absent for other buckets." }
+        shard_mib: { type: integer, minimum: 0, maximum: 1048576, description: "A strong bucket doubles its shards when most are larger. 0: never. Default 2048 for type dynamodb and for a new bucket without shards and watch, otherwise 0. Omitting it later keeps it." }
         durability: { enum: [disk, os, memory] }
         sloppy: { type: boolean }
         require_context: { type: boolean, description: A write to an existing key must have an Ouro-Context. }
         watch: { type: boolean, description: Whether the bucket can be watched. }
-        history: { type: integer, minimum: 0, description: "Seconds for which changes are kept: 600 to 35 days in a strong bucket, or to one day in others; 0 unsets it. Turns watch on. This and the next three need feature level 6, and are reported only if set." }
+        history: { type: integer, minimum: 0, description: "Seconds for which changes are kept: 600 to 35 days in a strong bucket, or to one day in others; 0 unsets it. Turns watch on. This and the next three are reported only if set." }
         history_mib: { type: integer, minimum: 0, maximum: 1048576, description: "Bounds the retained changes of each shard, or of an eventual bucket on each node. 0: 8192 with history or a stream, otherwise 256." }
         old_values: { type: boolean, description: The changes of a strong bucket keep what they replaced. Turns watch on. }
         aws_settings: { enum: [enforce, record], description: "For type dynamodb: record accepts a table's encryption and recovery settings even if the cluster does not meet them." }
         ttl: { type: integer, minimum: 0, description: "The TTL in seconds of writes without Ouro-TTL; 0 means no expiry." }
         siblings_max: { type: integer, minimum: 1 }
         value_max: { type: integer, minimum: 1 }
-        quota: { type: integer, format: int64, minimum: 0, description: "Bytes of keys and values, beyond which writes that add data get 409 quota_exceeded; 0 for no limit. Reported only if the bucket or the defaults have one. Needs feature level 5." }
-        placement: { type: string, description: "A delimiter, such as /. Keys that are equal up to it are stored together, in order. Can change only while the bucket is empty. Responses omit it below feature level 3." }
+        quota: { type: integer, format: int64, minimum: 0, description: "Bytes of keys and values, beyond which writes that add data get 409 quota_exceeded; 0 for no limit. Reported only if the bucket or the defaults have one." }
+        placement: { type: string, description: "A delimiter, such as /. Keys that are equal up to it are stored together, in order. Can change only while the bucket is empty." }
         regions: { type: [string, "null"], description: "Replicas by region, such as eu:3,us:3; n is their sum. Empty or null: the default regions if n is the default, and otherwise n replicas in the first region. Responses have regions, scope and home only in a cluster with regions." }
         default_regions: { type: string, description: "Where a bucket without regions is stored, if the defaults have regions. Ignored in a request." }
         scope: { enum: [local, global, each], description: Where quorums count by default. Not for strong buckets. }
@@ -2795,7 +2795,7 @@ components:
       required: [cluster, epoch, as_of, n, arcs, nodes, owners]
       properties:
         cluster: { $ref: "#/components/schemas/Hex16" }
-        founding: { $ref: "#/components/schemas/Hex16", description: "The founding id, which differs after the cluster is rebuilt. Absent while a cluster that release 0.1.0 founded is at feature level 1." }
+        founding: { $ref: "#/components/schemas/Hex16", description: "The founding id, which differs after the cluster is rebuilt." }
         epoch: { $ref: "#/components/schemas/Count" }
         as_of: { $ref: "#/components/schemas/Time" }
         n: { $ref: "#/components/schemas/Count" }
@@ -2805,7 +2805,7 @@ components:
         target: { $ref: "#/components/schemas/Names", description: "The future owners, while a change runs." }
         phases: { type: array, items: { enum: [before, write_both, read_new, after] } }
         replication:
-          description: The verdict of /v1/overview, as of a few seconds ago. Only for callers that may monitor. From release 0.8.0.
+          description: The verdict of /v1/overview, as of a few seconds ago. Only for callers that may monitor.
           type: object
           required: [state, sentence]
           properties:
@@ -2837,7 +2837,7 @@ components:
       additionalProperties: true
       properties:
         cluster: { $ref: "#/components/schemas/Hex16" }
-        founding: { type: [string, "null"], description: "The founding id, which tells apart clusters that were bootstrapped from the same configuration. Null at feature level 1." }
+        founding: { type: string, description: "The founding id, which tells apart clusters that were bootstrapped from the same configuration." }
         epoch: { $ref: "#/components/schemas/Count" }
         as_of: { $ref: "#/components/schemas/Time" }
         self: { type: string }
@@ -2849,7 +2849,7 @@ components:
         fallback_nodes: { enum: ["n", all], description: How many nodes may store hints for an arc. }
         ended_changes:
           type: array
-          description: The last 32 topology changes, oldest first. `began` is the epoch that the commit returned. From feature level 5.
+          description: The last 32 topology changes, oldest first. `began` is the epoch that the commit returned.
           items: { type: object, required: [began, ended, outcome], properties: { began: { $ref: "#/components/schemas/Count" }, ended: { $ref: "#/components/schemas/Count" }, outcome: { enum: [completed, rolled_back, partial], description: "partial: leaving nodes remain members, because their shards wait for an unreachable region." } } }
     Stage:
       type: object
@@ -2897,7 +2897,7 @@ components:
         as_of: { $ref: "#/components/schemas/Time" }
         nodes: { type: array, items: { type: object, required: [node, stale], additionalProperties: true, properties: { node: { type: string }, as_of: { $ref: "#/components/schemas/Time" }, stale: { type: boolean }, error: { type: string }, requests: { type: array, items: { $ref: "#/components/schemas/SlowRequest" } } } } }
     SlowRequest:
-      description: One request, or one page of a streamed scan or query. It holds no values. Fields that do not apply are omitted, and a node older than 0.7.0 reports only the key and the required fields.
+      description: One request, or one page of a streamed scan or query. It holds no values. Fields that do not apply are omitted.
       type: object
       required: [at, op, bucket, time_us, outcome]
       properties:
@@ -2953,7 +2953,7 @@ components:
       additionalProperties: true
       properties:
         replication:
-          description: Which replicas have every write that is older than a few seconds. The top-level "arcs" only counts replicas that are up. From release 0.7.0.
+          description: Which replicas have every write that is older than a few seconds. The top-level "arcs" only counts replicas that are up.
           type: object
           required: [state, sentence, arcs, shards]
           properties:

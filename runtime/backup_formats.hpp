@@ -6,8 +6,8 @@
 
 namespace ouro {
 
-/// A request header: the highest manifest version that the command writes and restores. Commands
-/// before release 0.6.0 do not send it.
+/// A request header: the highest manifest version that the command writes and restores. Buckets of
+/// tables are refused without it.
 constexpr std::string_view backup_format_header = "Ouro-Backup-Format";
 
 constexpr std::uint8_t backup_format_max = 8;
@@ -20,10 +20,8 @@ constexpr std::uint8_t backup_format_with_origin = 7;
 /// The first that names the backup on which it builds, the buckets that it leaves out, and losses.
 constexpr std::uint8_t backup_format_with_continuity = 8;
 
-/// The key of the schema record, which carries a bucket's table definitions for a command whose
-/// manifest may not. It sorts before all stored keys.
+/// The key of the schema record, which holds a bucket's table definitions in a stored backup whose
+/// manifest lacks them. It has always expired, and sorts before all stored keys.
 constexpr std::string_view schema_record_key = "!";
-/// The schema record has always expired, so no release restores it as a key or compares it.
-constexpr std::uint64_t schema_record_expiry = 1;
 
 }  // namespace ouro

@@ -19,6 +19,8 @@
 #include "runtime/coroutine.hpp"
 #include "runtime/http_deferral.hpp"
 
+#include <fmt/compile.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -159,10 +161,7 @@ Continuation with_cluster_header(Continuation rest, HttpResponse& response, std:
 
 /// 15 digits: the longest string that needs no allocation.
 std::string new_request_id(std::uint64_t random) {
-  std::string id(15, '0');
-  for (auto digit = id.rbegin(); digit != id.rend(); ++digit, random >>= 4)
-    *digit = "0123456789abcdef"[random & 15];
-  return id;
+  return fmt::format(FMT_COMPILE("{:015x}"), random & 0x0fff'ffff'ffff'ffffU);
 }
 
 }  // namespace
@@ -219,7 +218,7 @@ std::optional<HttpResponse> Handler::refuse_access(const HttpHead& head,
   }
   if (route == nullptr || !announces_body(head)) return std::nullopt;
   Checked<Named> named = Named();
-  if (needs_name(route->permission)) named = read_target(*match, head.target, query_plus_);
+  if (needs_name(route->permission)) named = read_target(*match, head.target);
   if (!named) return problem_response(named.error(), asked(head));
   if (route_allows(*caller, named->name)) return std::nullopt;
   const Asked asked = this->asked(head);
@@ -306,7 +305,7 @@ Continuation Handler::dispatch(HttpRequest& request, HttpResponse& response, boo
     gate_->record_refusal({Caller(gate_, &route, nullptr), head, asked.request_id}, caller.error());
     return reject(caller.error(), asked, response);
   }
-  Checked<Named> named = read_target(*match, head.target, query_plus_);
+  Checked<Named> named = read_target(*match, head.target);
   if (!named) return reject(named.error(), asked, response);
   if (caller->signs())
     if (const auto problem = admit_signed(request, *caller, asked))
@@ -345,7 +344,7 @@ void Handler::answered(const HttpHead& head, const HttpResponse& response, Durat
   if (route != nullptr && (has_operations ? recorder.wants(taken, response.status)
                                           : route->traffic >= RouteTraffic::key &&
                                                 recorder.logs(taken, response.status)))
-    report_slow(services_, describe_request(head, *route, response, query_plus_), taken);
+    report_slow(services_, describe_request(head, *route, response), taken);
   services_.meter.close(head, response);
 }
 

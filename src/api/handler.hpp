@@ -12,7 +12,6 @@
 #include <string_view>
 #include <utility>
 #include <vector>
-#include "runtime/url.hpp"
 
 namespace ouro::api {
 
@@ -42,7 +41,6 @@ class Handler final : public HttpHandler {
   void set_names(std::vector<std::string> names) { services_.names = std::move(names); }
   /// From which time on an answer about data is trouble; 0: however late it comes.
   void set_slow(Duration slow) const;
-  void set_query_plus(QueryPlus plus) { query_plus_ = plus; }
   /// Without a gate every user is allowed, and without `cors` no page of another origin is. Both
   /// outlive the handler.
   void set_gate(AccessGate* gate, const CorsPolicy* cors = nullptr) {
@@ -63,7 +61,6 @@ class Handler final : public HttpHandler {
   Services services_;
   AccessGate* gate_ = nullptr;
   const CorsPolicy* cors_ = nullptr;
-  QueryPlus query_plus_ = QueryPlus::space;
   LoopSemaphore unpacking_{std::size_t{128} << 20};  // bytes of decompressed request bodies
   Unsent unsent_;
 };

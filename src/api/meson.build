@@ -136,7 +136,6 @@ api_cold = {
     'backup/fenced_requests.cpp',
     'backup/follower_routes.cpp',
     'backup/restore_check_route.cpp',
-    'backup/schema_record.cpp',
     'admin/write_stop.cpp',
     'route_table.cpp',
     'http/audit_record.cpp',

@@ -46,7 +46,7 @@ const std::vector<std::string> documents{
     ""};
 
 // Go's encoding/json, for one, writes an empty byte slice as null.
-TEST_CASE("a null value is an absent one, as in release 0.1.0") {
+TEST_CASE("a null value is an absent one") {
   const auto put = [](const std::string& fields) {
     return read(R"({"op":"put","bucket":"b","key":"k")" + fields + "}");
   };

@@ -1,4 +1,5 @@
 // The property `type` in the routes of buckets.
+#include "base/feature.hpp"
 #include "tests/api/bench.hpp"
 
 #include <string>
@@ -15,7 +16,7 @@ using cluster::BucketType;
 
 struct Typed : Bench {
   Typed() {
-    state().feature_level = 3;
+    state().feature_level = feature_level_base;
     peers.all_there = true;
   }
   cluster::State& state() { return *administration.now; }
@@ -49,14 +50,6 @@ TEST_CASE("a bucket's type is shown, and can be sent back") {
   CHECK(bench.lister.asked.empty());
 }
 
-TEST_CASE("the type is omitted while the cluster may have nodes that reject it") {
-  Typed bench;
-  bench.state().feature_level = 2;
-  bench.configure(BucketType::value);
-  CHECK_FALSE(bench.json("/v1/buckets/b").contains("type"));
-  CHECK_FALSE(bench.json("/v1/buckets")["defaults"].contains("type"));
-}
-
 TEST_CASE("an impossible type is rejected before the bucket is searched or suspended") {
   Typed bench;
   for (const char* body : {R"({"type":"list"})", R"({"type":""})", R"({"type":1})"}) {
@@ -71,10 +64,6 @@ TEST_CASE("an impossible type is rejected before the bucket is searched or suspe
     CHECK(response.status == 422);
     CHECK(says(response, "cannot be combined"));
   }
-  bench.state().feature_level = 2;
-  const HttpResponse early = bench.put(R"({"type":"set"})");
-  CHECK(early.status == 422);
-  CHECK(says(early, "ouro cluster feature-level 3"));
   CHECK(bench.lister.asked.empty());
   CHECK_FALSE(bench.administration.asked);
 }

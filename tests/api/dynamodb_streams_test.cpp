@@ -140,7 +140,6 @@ TEST_CASE("a table is not settled until every shard has logged its stream") {
 
 TEST_CASE("only a new setting of a table needs every member to confirm its encryption") {
   const auto state = std::make_shared<cluster::State>();
-  state->feature_level = 6;
   cluster::TableDefinition table = streamed();
   table.protection.encrypted = true;
   const auto offer = [&state](const char* vitals) {

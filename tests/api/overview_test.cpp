@@ -234,15 +234,6 @@ TEST_CASE("a history that was copied and restored has its old rows before its ne
   CHECK(before.rows_after(3000).fine.size() == History::fine_size);
 }
 
-TEST_CASE("history rows of release 0.3.0 are read, and have no region lag") {
-  const json row(std::vector<unsigned>(24, 7U));
-  const json document{{"fine", json::array({row})}, {"coarse", json::array()}};
-  const HistoryRows rows = parse_history_rows(document.dump()).value_or(HistoryRows());
-  REQUIRE(rows.fine.size() == 1);
-  CHECK(rows.fine.front().row[Series::loop_lag_us] == 7);
-  CHECK(rows.fine.front().row[Series::region_lag_us] == 0);
-}
-
 TEST_CASE("a shard is critical once most of its voters are down, stalled or without storage") {
   Scene scene;
   cluster::State state = *scene.parts.state;

@@ -1,6 +1,7 @@
 #include "api/monitoring/overview/overview_json.hpp"
 #include "api/monitoring/overview/region_overview.hpp"
 #include "api/monitoring/vitals/vitals_json.hpp"
+#include "base/feature.hpp"
 #include "cluster/apply/apply.hpp"
 #include "kv/model/targets.hpp"
 #include "tests/api/bench.hpp"
@@ -25,7 +26,7 @@ namespace {
 cluster::State two_regions(const std::string& second = "us") {
   cluster::Founding founding;
   founding.cluster = 0xabc;
-  founding.feature_level = 3;
+  founding.feature_level = feature_level_base;
   for (std::uint32_t i = 1; i <= 6; ++i) {
     cluster::Founder& founder = founding.founders.emplace_back();
     founder.id = NodeId(i);
@@ -33,7 +34,7 @@ cluster::State two_regions(const std::string& second = "us") {
     founder.member.host = "10.0.0." + std::to_string(i);
     founder.member.http_port = 7070;
     founder.member.peer_port = 7170;
-    founder.member.features = {1, 3};
+    founder.member.features = {1, feature_level_max};
     founder.region = i <= 3 ? "eu" : second;
   }
   Result<cluster::State> state = cluster::found(founding);
@@ -177,22 +178,25 @@ TEST_CASE("a dry run names what crosses the link, and changes nothing") {
 
 TEST_CASE("a restore learns beforehand which nodes it needs to recreate a bucket") {
   RegionBench bench;
-  const auto check_with = [&bench](const std::string& properties) {
-    return bench.post(
-        "/v1/backup/check",
-        R"({"buckets":[{"name":"users","drop":true,"properties":)" + properties + "}]}");
+  const auto check_step = [&bench](const std::string& step) {
+    return bench.post("/v1/backup/check", R"({"buckets":[{)" + step + "}]}");
   };
-  // A dropped bucket is in the first region, where only n3 is down: fewer than a write quorum.
-  CHECK(check_with(R"({"regions":"us:3"})")["possible"] == true);
+  const auto check_with = [&](const std::string& properties) {
+    return check_step(R"("name":"users","drop":true,"properties":)" + properties);
+  };
+  // A new bucket may have keys in the first region, where n3 is down: fewer than a write quorum.
+  const std::string creation = R"("name":"carts","drop":false,"properties":{"regions":"us:3"})";
+  CHECK(check_step(creation)["possible"] == true);
   bench.administration.now->defaults.w = 1;
-  json checked = check_with(R"({"regions":"us:3"})");
+  json checked = check_step(creation);
   CHECK(checked["possible"] == false);
-  CHECK(checked["bucket"] == "users");
+  CHECK(checked["bucket"] == "carts");
   CHECK(checked["temporary"] == true);
   CHECK(checked.value("reason", "").contains("(n3)"));
-  CHECK(check_with(R"({"ttl":5})")["possible"] == true);
-  bench.peers.all_there = true;
+  // A replacement discards all keys, so it needs no node that may have some.
   CHECK(check_with(R"({"regions":"us:3"})")["possible"] == true);
+  bench.peers.all_there = true;
+  CHECK(check_step(creation)["possible"] == true);
   CHECK(check_with(R"({"conflict":"strong","regions":"eu:2,us:2"})")["temporary"] == false);
   CHECK(check_with(R"({"regions":"mars:3"})")["temporary"] == false);
   bench.administration.status.leader = NodeId{};

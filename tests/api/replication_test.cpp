@@ -40,7 +40,6 @@ struct Reports {
 TEST_CASE("without evidence a cluster is not fully replicated") {
   Reports all;
   REQUIRE(all.judged().state == ReplicationState::full);
-  SECTION("a node of release 0.6.0") { all.members[n2] = parse_findings({{"version", "0.6.0"}}); }
   SECTION("a malformed report") { all.members[n2] = parse_findings({{"replicas", 1}}); }
   SECTION("a report about another ring") { all.members[n2].arcs.arc_count *= 2; }
   SECTION("unrepaired corruption") { all.members[n2].corrupt = true; }

@@ -145,27 +145,21 @@ TEST_CASE("the total size counts each key once, and says when parts are missing"
   };
   const std::vector<BucketPart> both{{"a", 1, 300, 1, 3}, {"b", 1, 50, 1, 5}};
   const TotalSize whole = total_size({report(0, both), report(1, both)}, *view);
-  CHECK(std::lround(whole.keys.value_or(0)) == 8);
+  CHECK(std::lround(whole.keys) == 8);
   CHECK(std::lround(whole.bytes) == 350);
   CHECK_FALSE(whole.partial);
   CHECK(total_size({report(0, {{"a", 1, 0, 0, 0}})}, *view).partial);
   NodeDocument other{view->nodes()[1].name, 0, {}, "unreachable"};
   CHECK(total_size({report(0, both), other}, *view).partial);
-  other = {other.node, 0, R"({"parts":[["a",1,300,1],["b",1,50,1]]})", {}};
-  const TotalSize mixed = total_size({report(0, both), other}, *view);
-  CHECK_FALSE(mixed.keys.has_value());
-  CHECK(std::lround(mixed.bytes) == 350);
 }
 
-TEST_CASE("quotas and limits in bytes survive the log, and need feature level 5", "[tenants]") {
+TEST_CASE("quotas and limits in bytes survive the log", "[tenants]") {
   cluster::SetBucket set{"b", {}};
   set.properties.quota = std::uint64_t{1} << 40;
   cluster::ChangeAccess access;
   access.users["u"] = cluster::User{{"r"}, 7, std::uint64_t{1} << 33};
   const auto logged = [](cluster::CommandBody body) {
     const cluster::Command command{std::move(body), {}};
-    CHECK_FALSE(cluster::check_level(command, 4).has_value());
-    CHECK(cluster::check_level(command, 5).has_value());
     const auto decoded = cluster::decode_command(cluster::encode_command(command));
     REQUIRE(decoded.has_value());
     return decoded->body;

@@ -43,18 +43,12 @@ TEST_CASE("the pages of used buckets have every name of every node once") {
   CHECK(listed == all);
 }
 
-TEST_CASE("a page of used buckets is partial if a node is silent or cut its list without paging") {
+TEST_CASE("a page of used buckets is partial if a node is silent") {
   const auto partial = [](const NodeDocument& node) {
     return nlohmann::json::parse(used_buckets_page(0, {node}, ""))["partial"].get<bool>();
   };
-  const auto unpaged = [](std::size_t count) {
-    auto document = nlohmann::json::parse(used_buckets_json(std::vector<std::string>(count, "b")));
-    document.erase("more");
-    return NodeDocument{"n", 0, document.dump(), {}, {}};
-  };
   CHECK(partial({"n", 0, "", "unreachable", {}}));
-  CHECK(partial(unpaged(1000)));
-  CHECK_FALSE(partial(unpaged(999)));
+  CHECK_FALSE(partial({"n", 0, used_buckets_json({"b"}), {}, {}}));
 }
 
 }  // namespace ouro::api::used_buckets_test

@@ -15,9 +15,9 @@
 namespace ouro::api {
 namespace {
 
-/// For keep_omitted(). Never add to it.
-constexpr std::array<std::string_view, 3> released_user_properties{"roles", "rate_limit",
-                                                                   "byte_rate_limit"};
+/// For keep_omitted().
+constexpr std::array<std::string_view, 3> resettable_user_properties{"roles", "rate_limit",
+                                                                     "byte_rate_limit"};
 
 /// A list of strings that must be present, and may be empty.
 std::vector<std::string> read_strings(JsonReader& reader, const char* name) {
@@ -177,7 +177,7 @@ Checked<Edited<cluster::User>> parse_user(std::string_view body, std::string_vie
   JsonReader reader(body);
   skip_echoed(reader, name);
   keep_omitted(reader, nlohmann::json::parse(user_json(name, present)), method,
-               released_user_properties);
+               resettable_user_properties);
   const cluster::User user = read_user(reader);
   if (auto problem = reader.problem()) return *std::move(problem);
   return Edited<cluster::User>{

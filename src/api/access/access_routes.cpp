@@ -245,7 +245,7 @@ HttpResponse get_user(const Call& call) {
   const auto state = call.services.administration.state();
   const auto user = state->access.users.find(call.name.key);
   if (user == state->access.users.end()) return no_such_entry(call, "user");
-  return offering_patch(json_response(call.asked, user_json(user->first, user->second)), *state);
+  return offering_patch(json_response(call.asked, user_json(user->first, user->second)));
 }
 
 Task<HttpResponse> put_user(Call call) { return edit_properties(std::move(call), configure_user); }

@@ -6,7 +6,6 @@
 #include "api/http/json_reader.hpp"
 #include "api/http/region_names.hpp"
 #include "api/http/text.hpp"
-#include "base/feature.hpp"
 #include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/state/counter_slots.hpp"
@@ -26,8 +25,9 @@ namespace {
 
 using cluster::BucketProperties;
 
-/// For keep_omitted(). Never add to it.
-constexpr auto released_bucket_properties =
+/// For keep_omitted(). `history` and its relatives are not among them: a reset would discard
+/// changes.
+constexpr auto resettable_bucket_properties =
     std::to_array<std::string_view>({"n",          "r",         "w",
                                      "pr",         "pw",        "conflict",
                                      "durability", "sloppy",    "require_context",
@@ -72,7 +72,7 @@ void add_properties(Json& object, const BucketProperties& properties) {
   object["siblings_max"] = properties.siblings_max;
   object["value_max"] = properties.value_max;
   object["placement"] = properties.placement;
-  // Clients send the properties back, and a node of release 0.5.0 rejects these.
+  // These are shown only if they are set.
   if (properties.history_seconds != 0) object["history"] = properties.history_seconds;
   if (properties.history_mib != 0) object["history_mib"] = properties.history_mib;
   if (properties.old_values) object["old_values"] = true;
@@ -157,10 +157,9 @@ BucketProperties strong_defaults(const BucketProperties& defaults) {
 }
 
 /// Call it after `conflict`, `type` and `watch` are read. The defaults apply only at the creation.
-void read_shards(JsonReader& reader, const cluster::State& state, const BucketProperties& present,
+void read_shards(JsonReader& reader, const BucketProperties& present,
                  BucketProperties& properties) {
-  if (properties.conflicts == cluster::Conflicts::strong &&
-      supports(state.feature_level, Feature::shard_growth)) {
+  if (properties.conflicts == cluster::Conflicts::strong) {
     // Watches have a total order only in one shard.
     const bool grows = properties.type == cluster::BucketType::dynamodb ||
                        (!reader.has("shards") && !properties.watch);
@@ -250,7 +249,7 @@ Checked<BucketProperties> read_properties(JsonReader& reader, const cluster::Sta
   if (reader.has("value_max")) properties.value_max = reader.number("value_max");
   if (reader.has("quota")) properties.quota = reader.number("quota");
   read_words(reader, properties);
-  read_shards(reader, state, present, properties);
+  read_shards(reader, present, properties);
   read_history(reader, properties);
   const bool has_default_n = properties.n == state.defaults.configured_n();
   read_layout(reader, state, properties, of_defaults && has_default_n);
@@ -350,12 +349,9 @@ void add_regions(Json& object, const cluster::State& state, std::string_view nam
 void add_bucket(Json& object, const cluster::State& state, std::string_view name,
                 const BucketProperties& properties) {
   add_properties(object, properties);
-  // Clients send the properties back, and a node of release 0.2.0 rejects this one.
-  if (supports(state.feature_level, Feature::bucket_types))
-    object["type"] = cluster::name(properties.type);
+  object["type"] = cluster::name(properties.type);
   if (properties.quota != 0 || state.defaults.quota != 0) object["quota"] = properties.quota;
-  if (properties.shards != 0 && supports(state.feature_level, Feature::shard_growth))
-    object["shard_mib"] = properties.shard_mib;
+  if (properties.shards != 0) object["shard_mib"] = properties.shard_mib;
   add_regions(object, state, name, properties);
   add_warnings(object, state, properties);
   if (const auto strong = state.strong.find(name); strong != state.strong.end())
@@ -404,7 +400,7 @@ Checked<Edited<BucketProperties>> parse_bucket_edit(std::string_view body,
   const bool configured = cluster::is_configured(state, std::string(name));
   if (configured) shown = nlohmann::json::parse(bucket_json(state, name));
   for (const std::string& property : superseded_properties(shown, reader)) shown.erase(property);
-  keep_omitted(reader, std::move(shown), method, released_bucket_properties);
+  keep_omitted(reader, std::move(shown), method, resettable_bucket_properties);
   const BucketProperties present = cluster::bucket(state, name);
   const Checked<BucketProperties> wanted = read_properties(reader, state, present, false);
   if (!wanted) return wanted.error();

@@ -127,9 +127,7 @@ Task<Result<cluster::BucketContent>> has_eventual_keys(const Services& with, std
                                                        cluster::BucketProperties wanted) {
   const cluster::KeySearch search = co_await search_keys(with, bucket);
   const auto state = with.administration.state();
-  const std::size_t unseen = supports(state->feature_level, Feature::region_autonomy)
-                                 ? cluster::unseen_from(*state, bucket, wanted, search.silent)
-                                 : 1;
+  const std::size_t unseen = cluster::unseen_from(*state, bucket, wanted, search.silent);
   co_return cluster::content_of(*state, bucket, search, unseen);
 }
 
@@ -378,7 +376,7 @@ HttpResponse get_buckets(const Call& call) {
 
 HttpResponse get_bucket(const Call& call) {
   const auto state = call.services.administration.state();
-  return offering_patch(json_response(call.asked, bucket_json(*state, call.name.bucket)), *state);
+  return offering_patch(json_response(call.asked, bucket_json(*state, call.name.bucket)));
 }
 
 Task<HttpResponse> put_defaults(Call call) {

@@ -1,6 +1,5 @@
 #include "api/admin/cluster_history_json.hpp"
 
-#include "base/feature.hpp"
 #include "runtime/time_text.hpp"
 
 #include <algorithm>
@@ -40,8 +39,7 @@ Json audit_entry(const cluster::State& state) {
 void add_history(Json& document, const cluster::State& state) {
   document["audit"] = audit_entry(state);
   document["audit_truncated"] = state.audit.size() > audit_shown;
-  if (supports(state.feature_level, Feature::change_outcomes))
-    document["ended_changes"] = ended_changes_entry(state);
+  document["ended_changes"] = ended_changes_entry(state);
 }
 
 }  // namespace ouro::api

@@ -6,7 +6,7 @@
 
 namespace ouro::api {
 
-/// Adds the most recent audit entries and, from feature level 5, the outcomes of topology changes.
+/// Adds the most recent audit entries and the outcomes of topology changes.
 void add_history(Json& document, const cluster::State& state);
 
 }  // namespace ouro::api

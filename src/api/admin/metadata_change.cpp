@@ -2,7 +2,6 @@
 
 #include "api/admin/cluster_problem.hpp"
 #include "api/http/authorize.hpp"
-#include "base/feature.hpp"
 #include "kv/flow/epochs.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -41,9 +40,6 @@ Task<HttpResponse> edit_properties(Call call, EditAttempt attempt) {
   for (unsigned attempts = 1;; ++attempts) {
     Status ready;
     if (reads_latest || attempts > 1) ready = co_await with.administration.catch_up(deadline);
-    if (ready && patches)
-      ready =
-          require(with.administration.state()->feature_level, Feature::property_patches, "PATCH");
     if (!ready) co_return problem_response(problem_of(ready.error(), false), call.asked);
     const bool overwrites = !patches && attempts > 1;
     Checked<HttpResponse> response = co_await attempt(call, method, overwrites);
@@ -54,9 +50,8 @@ Task<HttpResponse> edit_properties(Call call, EditAttempt attempt) {
   }
 }
 
-HttpResponse offering_patch(HttpResponse response, const cluster::State& state) {
-  if (supports(state.feature_level, Feature::property_patches))
-    response.set("Accept-Patch", "application/merge-patch+json");
+HttpResponse offering_patch(HttpResponse response) {
+  response.set("Accept-Patch", "application/merge-patch+json");
   return response;
 }
 

@@ -21,7 +21,7 @@ using EditAttempt = Task<Checked<HttpResponse>> (*)(const Call& call, EditMethod
 /// Serves a PUT or a PATCH of properties. Repeats `attempt` while its basis turns out to be stale.
 Task<HttpResponse> edit_properties(Call call, EditAttempt attempt);
 
-/// Adds Accept-Patch (RFC 5789) to the response to a GET of such properties, if PATCH is available.
-HttpResponse offering_patch(HttpResponse response, const cluster::State& state);
+/// Adds Accept-Patch (RFC 5789) to the response to a GET of such properties.
+HttpResponse offering_patch(HttpResponse response);
 
 }  // namespace ouro::api

@@ -5,11 +5,11 @@
 namespace ouro::api {
 
 void keep_omitted(JsonReader& body, nlohmann::json present, EditMethod method,
-                  std::span<const std::string_view> released) {
+                  std::span<const std::string_view> resettable) {
   if (method == EditMethod::patch)
     body.skip_nulls();
   else
-    for (const std::string_view property : released) present.erase(std::string(property));
+    for (const std::string_view property : resettable) present.erase(std::string(property));
   body.inherit(present);
 }
 

@@ -16,10 +16,10 @@
 namespace ouro::api {
 
 /// Adds the properties that the request keeps to its body. `present` is what a GET shows.
-/// A PATCH keeps all. A PUT keeps all but those in `released`, the properties of release 0.5.0,
-/// because a program cannot name one that is newer than itself.
+/// A PATCH keeps all. A PUT keeps all but those in `resettable`, which leaves out the
+/// properties whose reset would discard data.
 void keep_omitted(JsonReader& body, nlohmann::json present, EditMethod method,
-                  std::span<const std::string_view> released);
+                  std::span<const std::string_view> resettable);
 
 /// The properties of a bucket that no longer apply after `patch`, or are derived from it.
 std::vector<std::string> superseded_properties(const nlohmann::json& present, JsonReader& patch);

@@ -52,6 +52,16 @@ Json recorded_losses(const cluster::State& state) {
   return losses;
 }
 
+/// The tables of a bucket that are not being deleted, in name order.
+std::vector<cluster::SharedTable> live_tables(const cluster::State& state,
+                                              const std::string& bucket) {
+  std::vector<cluster::SharedTable> tables;
+  if (state.tables.contains(bucket))
+    for (const auto& [name, table] : state.tables.at(bucket)->by_name)
+      if (table->phase != cluster::TablePhase::deleting) tables.push_back(table);
+  return tables;
+}
+
 Json saved_table_array(const std::vector<cluster::SharedTable>& tables) {
   Json list = Json::array();
   for (const cluster::SharedTable& table : tables)
@@ -116,19 +126,6 @@ std::string bucket_names_json(const kv::BucketNames& page) {
   return dump_json(document);
 }
 
-std::vector<cluster::SharedTable> live_tables(const cluster::State& state,
-                                              const std::string& bucket) {
-  std::vector<cluster::SharedTable> tables;
-  if (state.tables.contains(bucket))
-    for (const auto& [name, table] : state.tables.at(bucket)->by_name)
-      if (table->phase != cluster::TablePhase::deleting) tables.push_back(table);
-  return tables;
-}
-
-std::string saved_tables_json(const std::vector<cluster::SharedTable>& tables) {
-  return dump_json(saved_table_array(tables));
-}
-
 std::string backup_bucket_json(const cluster::State& state, const std::string& name,
                                std::uint64_t generation, const BucketContents& contents) {
   Json properties = Json::parse(bucket_json(state, name));
@@ -137,9 +134,10 @@ std::string backup_bucket_json(const cluster::State& state, const std::string& n
   for (const char* const read_only :
        {"name", "configured", "change", "warnings", "default_regions"})
     properties.erase(read_only);
-  // Release 0.2.0 rejects the property, and must be able to restore untyped buckets.
+  // A restore compares this text with that in the backup, where a bucket of values has no type.
+  // A difference would make it configure every bucket that follows the defaults.
   if (cluster::bucket(state, name).type == cluster::BucketType::value) properties.erase("type");
-  // Likewise for buckets that make no use of regions.
+  // A bucket that makes no use of regions can be restored into a cluster without them.
   const cluster::BucketProperties bucket = cluster::bucket(state, name);
   // Quorums that need the default regions are restored with them.
   const bool names_regions =
@@ -156,15 +154,6 @@ std::string backup_bucket_json(const cluster::State& state, const std::string& n
   // A restored bucket need not grow again.
   if (bucket.shards != 0)
     properties["shards"] = std::max(bucket.shards, state.strong.at(name).count());
-  // Release 0.4.0 rejects the property, and 0 is the default beside `shards`.
-  if (bucket.shard_mib == 0 && bucket.type == cluster::BucketType::value)
-    properties.erase("shard_mib");
-  // Without both, a bucket gets these values where it can grow, and one shard elsewhere.
-  if (bucket.shard_mib == cluster::shard_mib_default && !bucket.watch &&
-      properties.at("shards") == 1) {
-    properties.erase("shards");
-    properties.erase("shard_mib");
-  }
   document["properties"] = std::move(properties);
   if (state.converted.contains(name) && state.converted.at(name).after == generation)
     document["converted_from"] = state.converted.at(name).before;

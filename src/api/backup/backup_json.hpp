@@ -22,12 +22,6 @@ std::string backup_info_json(const cluster::State& state, const cluster::View& v
 
 std::string bucket_names_json(const kv::BucketNames& page);
 
-/// The tables of a bucket that are not being deleted, in name order.
-std::vector<cluster::SharedTable> live_tables(const cluster::State& state,
-                                              const std::string& bucket);
-/// The array "tables" of backup_bucket_json().
-std::string saved_tables_json(const std::vector<cluster::SharedTable>& tables);
-
 struct BucketContents {
   std::optional<bool> empty{};
   std::optional<std::uint64_t> bytes{};

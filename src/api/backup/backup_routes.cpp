@@ -3,7 +3,6 @@
 #include "api/admin/restore_conflicts.hpp"
 #include "api/backup/backup_json.hpp"
 #include "api/backup/record_transfer.hpp"
-#include "api/backup/schema_record.hpp"
 #include "api/data/kv_terms.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/request_recorder.hpp"
@@ -158,14 +157,21 @@ bool is_table_bucket(const Services& with, const std::string& bucket) {
   return with.metadata.view()->bucket(bucket).type == cluster::BucketType::dynamodb;
 }
 
+/// Items cannot be restored without the definitions of their tables, which are not records.
+std::optional<Problem> problem_with_format(const Services& with, const BackupQuery& query) {
+  if (query.format >= backup_format_with_tables || !is_table_bucket(with, query.range.bucket))
+    return std::nullopt;
+  return Problem(422, "refused",
+                 "bucket " + query.range.bucket +
+                     " holds tables, whose definitions this command would lose; use the ouro "
+                     "command of the cluster's release. A program that saves them must send " +
+                     std::string(backup_format_header) + ": " +
+                     std::to_string(backup_format_with_tables) + " or higher");
+}
+
 Task<Checked<RecordPage>> read_bucket_page(const Services& with, const BackupQuery& query) {
   const kv::RangeRead& range = query.range;
   if (!is_strong_bucket(with, range.bucket)) return read_ordinary(with, range);
-  // Only a restore reads leased keys.
-  const bool begins_backup = range.cursor.empty() && !query.leased;
-  if (begins_backup && query.format < backup_format_with_tables &&
-      is_table_bucket(with, range.bucket))
-    return read_with_schema(with, range);
   return read_strong(with, range, query.leased, query.snapshot);
 }
 
@@ -348,6 +354,7 @@ Task<HttpResponse> get_backup_records(Call call) {
   const Checked<BackupQuery> query = read_backup_query(call);
   if (!query) co_return problem_response(query.error(), call.asked);
   std::optional<Problem> outdated = problem_with_transfer(with, query->range);
+  if (!outdated) outdated = problem_with_format(with, *query);
   if (outdated) co_return problem_response(*outdated, call.asked);
   if (query->range.pending && is_strong_bucket(with, call.name.bucket))
     co_return problem_response(bad_parameter("a strong bucket has no pending writes"), call.asked);
@@ -412,8 +419,7 @@ Task<HttpResponse> post_backup_records(Call call) {
   UnwrittenKeys unwritten{*expired};
   if (query->missing) batch.only_missing = &unwritten;
   problem = problem_with_locks(with, batch);
-  if (!problem && is_table_bucket(with, batch.bucket))
-    problem = co_await problem_with_schema(with, batch);
+  if (!problem) problem = problem_with_format(with, *query);
   if (problem) co_return problem_response(*problem, call.asked);
   audit_restored_keys(call, batch);
   auto restore = is_strong_bucket(with, batch.bucket) ? restore_strong : restore_ordinary;
@@ -451,8 +457,7 @@ Task<HttpResponse> put_restore(Call call) {
       co_await commit_backup_command(call, std::move(command), backup_request_time, true);
   const Services& with = call.services;
   const auto state = with.administration.state();
-  if (response.status != 204 || !with.metadata.view()->supports(Feature::shard_restore_locks))
-    co_return response;
+  if (response.status != 204) co_return response;
   // The restore then finds the writes that were in flight. It must work while nodes are down.
   const std::set<NodeId> drained = co_await with.strong_admin.drain(
       with.metadata.view()->epoch(), with.clock.now() + lock_drain_time);

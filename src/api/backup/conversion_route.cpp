@@ -228,10 +228,7 @@ Task<HttpResponse> post_conversion_step(Call call) {
         bad_parameter(
             "step must be plan, begin, stage, drain, remember, replace, revert, finish or cancel"),
         call.asked);
-  Status ready = co_await with.administration.catch_up(with.clock.now() + conversion_wait);
-  if (ready)
-    ready = require(with.administration.state()->feature_level, Feature::conversions,
-                    "converting a bucket");
+  const Status ready = co_await with.administration.catch_up(with.clock.now() + conversion_wait);
   if (!ready) co_return problem_response(problem_of(ready.error(), false), call.asked);
   const std::optional<Problem> problem = co_await std::move(taking);
   if (problem) co_return problem_response(*problem, call.asked);

@@ -1,6 +1,5 @@
 // Restores keys into an eventually consistent bucket through the ordinary write path.
 #include "api/backup/record_transfer.hpp"
-#include "base/feature.hpp"
 #include "kv/model/placed.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -9,8 +8,7 @@
 namespace ouro::api {
 namespace {
 
-kv::Put restoring_put(const Services& with, const RestoreBatch& batch, std::string_view key,
-                      const RecordValue& value) {
+kv::Put restoring_put(const RestoreBatch& batch, std::string_view key, const RecordValue& value) {
   kv::Put put;
   put.name = {batch.bucket, std::string(key)};
   put.value = batch.bytes_of(value);
@@ -18,8 +16,7 @@ kv::Put restoring_put(const Services& with, const RestoreBatch& batch, std::stri
   put.meta = value.meta;
   batch.set_terms(put);
   put.ttl_seconds = batch.ttl_of(value);
-  if (with.metadata.view()->supports(Feature::restored_expiry))
-    put.terms.restored_expiry = value.expires;
+  put.terms.restored_expiry = value.expires;
   return put;
 }
 
@@ -34,9 +31,8 @@ kv::Put record_put(const RestoreBatch& batch, const BackupRecord& record, std::s
   return put;
 }
 
-/// Writes the values as siblings of each other. Below feature level 3 that takes one write for
-/// each, oldest first and with one context, and each write stores all earlier values again.
-/// The context is that of a read, or if they are appended one that covers nothing.
+/// Writes the values as siblings of each other. The context is that of a read, or if they are
+/// appended one that covers nothing.
 Task<void> write_values(const Services& with, const RestoreBatch& batch, const BackupRecord& record,
                         std::optional<Problem>& problem) {
   if (problem) co_return;
@@ -52,25 +48,17 @@ Task<void> write_values(const Services& with, const RestoreBatch& batch, const B
     if (!found) problem = problem_of(found.error());
   }
   if (!problem) problem = problem_with_lock(with, batch, record.key);
-  if (!problem && record.values.size() > 1 &&
-      with.metadata.view()->supports(Feature::record_writes)) {
+  if (problem) co_return;
+  if (record.values.size() > 1) {
     kv::Put put = record_put(batch, record, std::move(context));
     const kv::Outcome<kv::Written> written = co_await with.together.put_record(std::move(put));
     if (!written) problem = problem_of(written.error());
     co_return;
   }
-  for (auto value = record.values.rbegin(); !problem && value != record.values.rend(); ++value) {
-    kv::Put put = restoring_put(with, batch, record.key, *value);
-    put.context = context;
-    const bool exempt = put.terms.restored_expiry.has_value();
-    const kv::Outcome<kv::Written> written = co_await with.coordinator.put(std::move(put));
-    if (written) continue;
-    problem = problem_of(written.error());
-    if (!exempt && written.error().code == kv::FailureCode::too_many_siblings)
-      problem->detail =
-          "a key has more siblings than a client may write, and only the oldest are stored; "
-          "finish the upgrade to feature level 2, then repeat the command";
-  }
+  kv::Put put = restoring_put(batch, record.key, record.values.front());
+  put.context = std::move(context);
+  const kv::Outcome<kv::Written> written = co_await with.coordinator.put(std::move(put));
+  if (!written) problem = problem_of(written.error());
 }
 
 /// Deletes the values that a read shows.
@@ -121,7 +109,7 @@ Task<std::optional<Problem>> restore_ordinary(const Call& call, const RestoreBat
     const bool plain = !batch.repeated && !batch.append && !batch.remove &&
                        batch.only_missing == nullptr && record.values.size() == 1;
     (plain ? together : alone).push_back(&record);
-    if (plain) writes.emplace_back(restoring_put(with, batch, record.key, record.values.front()));
+    if (plain) writes.emplace_back(restoring_put(batch, record.key, record.values.front()));
   }
   if (!writes.empty()) {
     const kv::ManyWritten outcomes =

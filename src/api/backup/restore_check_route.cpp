@@ -22,14 +22,10 @@ cluster::BucketTrial begin_trial(const Services& with) {
 }
 
 Status try_step(cluster::BucketTrial& trial, const RestoreStep& step) {
-  const bool replaces =
-      step.drop && supports(trial.state().feature_level, Feature::bucket_replacement);
-  if (step.drop && !replaces)
-    if (Status dropped = trial.drop(step.bucket); !dropped) return dropped;
   const Checked<cluster::BucketProperties> wanted =
-      parse_properties(step.properties, trial.state(), replaces ? std::string() : step.bucket);
+      parse_properties(step.properties, trial.state(), step.drop ? std::string() : step.bucket);
   if (!wanted) return Error{ErrorCode::invalid_argument, wanted.error().detail};
-  return replaces ? trial.replace(step.bucket, *wanted) : trial.configure(step.bucket, *wanted);
+  return step.drop ? trial.replace(step.bucket, *wanted) : trial.configure(step.bucket, *wanted);
 }
 
 }  // namespace

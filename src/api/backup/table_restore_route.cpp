@@ -8,7 +8,6 @@
 #include "api/dynamodb/context.hpp"
 #include "api/dynamodb/tables/table_catalog.hpp"
 #include "api/dynamodb/tables/table_lifecycle.hpp"
-#include "api/dynamodb/tables/table_protection.hpp"
 #include "api/dynamodb/tables/table_routes.hpp"
 #include "api/http/restore_id.hpp"
 #include "runtime/coroutine.hpp"
@@ -79,9 +78,6 @@ Task<HttpResponse> put_restored_table(Call call) {
     co_return problem_response(*lost, call.asked);
 
   const TableDefinition saved = ddb::as_new_table(step->table);
-  if (auto error =
-          ddb::check_table_features(saved, call.services.administration.state()->feature_level))
-    co_return problem_response(table_restore_problem(*error), call.asked);
   auto changing = step->loaded ? complete_definition(catalog, saved, *restore)
                                : replace_with_empty(catalog, saved, *restore);
   const ddb::Expected<SharedTable> changed = co_await std::move(changing);

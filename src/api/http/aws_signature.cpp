@@ -4,12 +4,14 @@
 #include "base/sigv4.hpp"
 #include "base/text.hpp"
 #include "runtime/time_text.hpp"
+#include "runtime/timestamp.hpp"
 #include "runtime/url.hpp"
 #include "security/token.hpp"
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <format>
 #include <string>
 #include <utility>
 
@@ -27,15 +29,12 @@ Problem bad_signature(std::string detail) { return {401, "bad_signature", std::m
 std::optional<std::chrono::seconds> parse_signature_time(std::string_view text) {
   if (text.size() != 16 || text[signature_day_size] != 'T' || text.back() != 'Z')
     return std::nullopt;
-  const std::optional<unsigned> date = parse_number(text.substr(0, signature_day_size));
-  const std::optional<unsigned> time = parse_number(text.substr(signature_day_size + 1, 6));
-  if (!date || !time) return std::nullopt;
-  const std::chrono::year_month_day day(std::chrono::year(static_cast<int>(*date / 10'000)),
-                                        std::chrono::month(*date / 100 % 100),
-                                        std::chrono::day(*date % 100));
-  if (!day.ok()) return std::nullopt;
-  return std::chrono::sys_days(day).time_since_epoch() + std::chrono::hours(*time / 10'000) +
-         std::chrono::minutes(*time / 100 % 100) + std::chrono::seconds(*time % 100);
+  // Every signed request comes here, and std::chrono::parse would construct a stream for each.
+  const auto part = [text](std::size_t at, std::size_t size) { return text.substr(at, size); };
+  const std::optional<WallTime> time = parse_rfc3339(
+      std::format("{}-{}-{}:{}:{}", part(0, 4), part(4, 2), part(6, 5), part(11, 2), part(13, 3)));
+  if (!time) return std::nullopt;
+  return std::chrono::seconds(*time / 1'000'000);
 }
 
 std::string_view time_header_of(const HttpHead& head) {
@@ -52,9 +51,8 @@ std::string signed_time(const HttpHead& head) {
     text = text.substr(0, text.rfind(' ')) + " GMT";
   const std::optional<WallTime> date = parse_http_date(text);
   if (!date) return text;
-  std::string time = rfc3339(*date);
-  std::erase_if(time, [](char c) { return c == '-' || c == ':'; });
-  return time.substr(0, time.find('.')) + 'Z';
+  return std::format("{:%Y%m%dT%H%M%S}Z",
+                     std::chrono::sys_seconds(std::chrono::seconds(*date / 1'000'000)));
 }
 
 /// Ascending names are distinct, so the canonical form is no larger than the request's head.

@@ -13,10 +13,8 @@ bool names_own_cluster(std::string_view value, const cluster::View& view) {
   const std::size_t dot = value.find('.');
   if (parse_integer<std::uint64_t>(value.substr(0, dot), 16) != view.cluster()) return false;
   if (dot == value.npos) return true;
-  const auto founding = parse_integer<std::uint64_t>(value.substr(dot + 1), 16);
-  // A cluster that release 0.1.0 founded gets the id later, and a client may learn it first.
-  const std::uint64_t own = view.founding_mark().founding_id();
-  return founding && (own == 0 || *founding == own);
+  return parse_integer<std::uint64_t>(value.substr(dot + 1), 16) ==
+         view.founding_mark().founding_id();
 }
 
 }  // namespace

@@ -3,13 +3,13 @@
 #include "api/http/text.hpp"
 #include "base/base64.hpp"
 #include "base/check.hpp"
+#include "base/text.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/post.hpp"
 
 #include <openssl/evp.h>
 
 #include <algorithm>
-#include <charconv>
 #include <memory>
 #include <optional>
 
@@ -71,17 +71,6 @@ Checked<std::optional<Named>> read_digest(std::string_view item) {
   return std::optional(Named{algorithm, *std::move(digest)});
 }
 
-Result<std::string> decode_hex_digest(std::string_view text) {
-  std::string bytes;
-  for (; text.size() >= 2; text.remove_prefix(2)) {
-    unsigned char byte = 0;
-    if (std::from_chars(text.data(), text.data() + 2, byte, 16).ptr != text.data() + 2)
-      return Error{ErrorCode::invalid_argument, "not hexadecimal"};
-    bytes += static_cast<char>(byte);
-  }
-  return bytes;
-}
-
 /// One "md5=base64" of a Digest field.
 Checked<std::optional<Named>> read_legacy_digest(std::string_view item) {
   static const EVP_MD* const md5 = EVP_MD_fetch(nullptr, "MD5", nullptr);
@@ -92,8 +81,9 @@ Checked<std::optional<Named>> read_legacy_digest(std::string_view item) {
   if (same_ignoring_case(name, "sha")) algorithm = sha1;
   if (algorithm == nullptr) return std::optional<Named>();
   const auto size = static_cast<std::size_t>(EVP_MD_get_size(algorithm));
-  Result<std::string> digest =
-      item.size() == 2 * size ? decode_hex_digest(item) : decode_base64(item, Base64::standard);
+  Result<std::string> digest = item.size() == 2 * size
+                                   ? Result<std::string>(from_hex(item).value_or(""))
+                                   : decode_base64(item, Base64::standard);
   if (!digest || digest->size() != size)
     return Problem(400, "bad_digest", "the digest in Digest or Content-MD5 must be in base64");
   return std::optional(Named{algorithm, *std::move(digest)});

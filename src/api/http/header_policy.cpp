@@ -64,8 +64,8 @@ bool handles_keys(const Route& route) {
          route.protocol == Protocol::dynamodb || route.path.starts_with("/v1/backup/records/");
 }
 
-/// PUT and DELETE are idempotent (RFC 9110, 9.2.2). Clients of release 0.1.0 also send the header
-/// with operators' commands, which store no data.
+/// PUT and DELETE are idempotent (RFC 9110, 9.2.2). Operators' commands store no data, so a
+/// client that sends the header with every POST loses nothing by it.
 bool may_ignore_idempotency(const Route& route) {
   return route.method != HttpMethod::post || route.permission.verbs == Verbs(Verb::cluster);
 }

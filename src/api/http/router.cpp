@@ -244,7 +244,7 @@ HttpResponse refuse_request(HttpHandler& handler, const HttpHead& head, const Pr
   return response;
 }
 
-Checked<Named> read_target(const Match& match, std::string_view target, QueryPlus plus) {
+Checked<Named> read_target(const Match& match, std::string_view target) {
   const bool bare =
       target.starts_with('/') && target.find('?') == target.npos && target.find('#') == target.npos;
   if (bare && match.route->path.ends_with("{key}")) {
@@ -252,7 +252,7 @@ Checked<Named> read_target(const Match& match, std::string_view target, QueryPlu
     if (!name) return name.error();
     return Named{*std::move(name), {}};
   }
-  Result<Target> parsed = parse_target(origin_form(target), plus);
+  Result<Target> parsed = parse_target(origin_form(target));
   if (!parsed) return bad_target(parsed.error().message);
   Checked<std::optional<std::string>> query_key = take_query_key(match, parsed->query);
   if (!query_key) return query_key.error();

@@ -7,7 +7,6 @@
 #include "api/http/route.hpp"
 
 #include <string_view>
-#include "runtime/url.hpp"
 
 namespace ouro::api {
 
@@ -44,8 +43,7 @@ struct Named {
 };
 
 /// Problems: bad_target, bad_bucket, key_missing, bad_parameter (400), key_too_long (414).
-Checked<Named> read_target(const Match& match, std::string_view target,
-                           QueryPlus plus = QueryPlus::space);
+Checked<Named> read_target(const Match& match, std::string_view target);
 
 // The checks of read_target(), for the operations of a batch.
 std::optional<Problem> problem_with_bucket(const std::string& bucket);

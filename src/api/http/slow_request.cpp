@@ -42,7 +42,7 @@ kv::Operation intended_operation(const HttpHead& head, const Route& route) {
 }  // namespace
 
 kv::SlowRequest describe_request(const HttpHead& head, const Route& route,
-                                 const HttpResponse& response, QueryPlus plus) {
+                                 const HttpResponse& response) {
   kv::SlowRequest request;
   request.method = head.method_name;
   request.route = route.path;
@@ -55,8 +55,7 @@ kv::SlowRequest describe_request(const HttpHead& head, const Route& route,
     const std::string_view target = head.field("X-Amz-Target");
     request.action = target.substr(target.find('.') + 1, recorded_text_max);
   }
-  if (const Checked<Named> named =
-          read_target(match_known(route, head.target), head.target, plus)) {
+  if (const Checked<Named> named = read_target(match_known(route, head.target), head.target)) {
     request.name.bucket = named->name.bucket;
     if (route.traffic == RouteTraffic::key) request.name.key = named->name.key;
     if (route.traffic == RouteTraffic::many_keys)

@@ -4,13 +4,12 @@
 #include "api/http/route.hpp"
 #include "api/usage/request_profile.hpp"
 #include "kv/flow/slow_requests.hpp"
-#include "runtime/url.hpp"
 
 namespace ouro::api {
 
 /// Call it before Meter::close(), which forgets the user and the profile.
 kv::SlowRequest describe_request(const HttpHead& head, const Route& route,
-                                 const HttpResponse& response, QueryPlus plus = QueryPlus::space);
+                                 const HttpResponse& response);
 
 /// Replaces the operation, its outcome, the counts and the stages.
 void set_measurements(kv::SlowRequest& request, const RequestProfile& profile);

@@ -6,13 +6,6 @@
 
 namespace ouro::api {
 
-std::string hex16(std::uint64_t value) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text(16, '0');
-  for (std::size_t i = 16; i-- > 0; value >>= 4) text[i] = digits[value & 15];
-  return text;
-}
-
 std::optional<unsigned> parse_number(std::string_view text) {
   if (text.empty() || text.size() > 9) return std::nullopt;
   unsigned value = 0;

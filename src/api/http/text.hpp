@@ -17,7 +17,7 @@
 namespace ouro::api {
 
 /// 16 lower-case hexadecimal digits.
-std::string hex16(std::uint64_t value);
+inline std::string hex16(std::uint64_t value) { return to_hex(value); }
 
 using ouro::address_text;
 using ouro::is_utf8;

@@ -15,7 +15,6 @@
 #include "api/keys/key_options.hpp"
 #include "api/keys/to_json.hpp"
 #include "base/base64.hpp"
-#include "base/feature.hpp"
 #include "kv/model/object.hpp"
 #include "kv/model/sessions.hpp"
 #include "runtime/coroutine.hpp"
@@ -241,11 +240,9 @@ HttpResponse refuse(const Call& call, const KeyBatch& batch, const Problem& prob
 }
 
 /// Gives each write that has no idempotency key one made of the batch's and its index.
-Task<void> share_idempotency_key(const Services& services, std::string key, KeyBatch& batch) {
+Task<void> share_idempotency_key(std::string key, KeyBatch& batch) {
   // A retry may reach another node, which must derive the same keys.
-  kv::SessionTag session;
-  if (services.metadata.view()->supports(Feature::batch_sessions))
-    session = kv::parse_session_key(key);
+  const kv::SessionTag session = kv::parse_session_key(key);
   SharedBytes bytes(std::move(key));
   const std::string digest = co_await sha256(std::move(bytes));
   const std::string stem = encode_base64(digest, Base64::url) + ".";
@@ -277,8 +274,7 @@ Task<HttpResponse> run_batch(Call call) {
   if (!batch.misplaced.empty())
     problem = problem_with_misplaced(batch, *call.services.metadata.view(), all_keyed);
   if (problem) co_return refuse(call, batch, *problem);
-  if (all_keyed)
-    co_await share_idempotency_key(call.services, std::string(fields->idempotency_key), batch);
+  if (all_keyed) co_await share_idempotency_key(std::string(fields->idempotency_key), batch);
   call.asked.time = call.services.clock.wall();
 
   std::vector<BatchItem*> admitted;

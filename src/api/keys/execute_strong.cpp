@@ -10,7 +10,6 @@
 #include "api/strong/request_json.hpp"
 #include "api/strong/response_json.hpp"
 #include "api/strong/strong_call.hpp"
-#include "base/feature.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -66,8 +65,7 @@ Task<void> read_from_shard(const Call& call, const KeyRequest& request, KeyResul
   }
   const WallTime began = call.services.clock.wall();
   ByteSlice slice = likely_slice(request.fields, is_head);
-  if (slice.is_whole() || !call.services.metadata.view()->supports(Feature::value_files))
-    slice = {};
+  if (slice.is_whole()) slice = {};
   const auto suffices = [&](const strong::Value& value) {
     return value.partial_size == 0 ||
            (value.bytes.size() == slice.size_in(value.partial_size) &&

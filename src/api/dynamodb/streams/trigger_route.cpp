@@ -5,7 +5,6 @@
 #include "api/http/json_reader.hpp"
 #include "api/http/respond.hpp"
 #include "api/http/routes.hpp"
-#include "base/feature.hpp"
 #include "cluster/state/tables.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/model/plan.hpp"
@@ -89,8 +88,7 @@ Task<HttpResponse> serve_trigger_report(Call call) {
   else if (auto problem = problem_with_trigger_key(call.name.key))
     report = *std::move(problem);
   if (!report) co_return problem_response(report.error(), call.asked);
-  const std::uint32_t level = call.services.administration.state()->feature_level;
-  if (!removes && supports(level, Feature::dead_letter_reports)) {
+  if (!removes) {
     const std::optional<std::uint64_t> letters = co_await count_dead_letters(call);
     report->dead_letters = letters.value_or(report->dead_letters);
   }

@@ -5,7 +5,6 @@
 #include "api/admin/strong_creation.hpp"
 #include "api/dynamodb/tables/table_lifecycle.hpp"
 #include "api/http/authorize.hpp"
-#include "base/feature.hpp"
 #include "cluster/planning/unseen_keys.hpp"
 #include "kv/flow/epochs.hpp"
 #include "runtime/coroutine.hpp"
@@ -240,8 +239,7 @@ Task<Expected<void>> TableCatalog::ensure_bucket() {
     Checked<cluster::BucketProperties> properties =
         parse_properties(R"({"conflict":"strong","type":"dynamodb","shards":4})", *state, name);
     if (!properties) co_return invalid(properties.error().detail);
-    if (with.record_aws_settings && supports(state->feature_level, Feature::table_streams))
-      properties->aws_settings = cluster::AwsSettings::record;
+    if (with.record_aws_settings) properties->aws_settings = cluster::AwsSettings::record;
     const Status created = co_await create_strong_bucket(call_, *properties);
     if (created) co_return current;
     if (created.error().code != ErrorCode::busy) co_return table_change_error(created.error());

@@ -152,7 +152,7 @@ Task<Expected<std::string>> create_table(Context& context) {
   table->created_us = context.services().clock.wall();
   table->request = table_request_id(context);
   TableCatalog catalog(context.call, context.deadline());
-  if (table->needed_feature() != Feature::dynamodb) {
+  if (table->has_stream_or_protection()) {
     const Expected<ProtectionOffer> offer = co_await protection_offer(context, catalog);
     if (!offer) co_return offer.error();
     // The retry of a request that has succeeded must not be rejected.

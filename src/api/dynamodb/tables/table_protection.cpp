@@ -8,16 +8,8 @@
 
 namespace ouro::api::ddb {
 
-std::optional<ApiError> check_table_features(const cluster::TableDefinition& table,
-                                             std::uint32_t level) {
-  const Status able = cluster::check_table_level(table, level);
-  if (able) return std::nullopt;
-  return invalid(able.error().message);
-}
-
 std::optional<ApiError> ProtectionOffer::admit(const cluster::TableProtection& before,
                                                const cluster::TableDefinition& table) const {
-  if (auto error = check_table_features(table, state->feature_level)) return error;
   if (records) return std::nullopt;
   cluster::TableProtection added = table.protection;
   if (before.encrypted) added.encrypted = false;

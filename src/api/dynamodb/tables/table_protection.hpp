@@ -4,16 +4,11 @@
 #include "api/dynamodb/api_error.hpp"
 #include "api/monitoring/overview/table_advice.hpp"
 
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
 
 namespace ouro::api::ddb {
-
-/// ValidationException if the definition needs a higher feature level.
-[[nodiscard]] std::optional<ApiError> check_table_features(const cluster::TableDefinition& table,
-                                                           std::uint32_t level);
 
 /// What the cluster provides for the tables of one bucket.
 struct ProtectionOffer {

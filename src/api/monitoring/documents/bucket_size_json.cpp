@@ -11,7 +11,7 @@ namespace ouro::api {
 namespace {
 
 /// In the order of kv::SizeAccuracy.
-constexpr std::array<std::string_view, 3> accuracy_names{"counted", "sampled", "lower_bound"};
+constexpr std::array<std::string_view, 2> accuracy_names{"counted", "sampled"};
 
 std::optional<kv::BucketSize> parse_bucket_part(const NodeDocument& node) {
   const Json part = Json::parse(node.text, nullptr, false);

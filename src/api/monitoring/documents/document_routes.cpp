@@ -42,7 +42,7 @@ Task<HttpResponse> ask_nodes(Call call, CombineDocuments combine, std::string na
     co_return refused("no_such_route", "this node has no /v1/" + request.name, call.asked);
   const std::string only = request.parameter("node");
   std::erase_if(request.parameters, [](const auto& entry) { return entry.first == "node"; });
-  // Only on request, because a node of release 0.6.0 would pass them on without redaction.
+  // Nodes send the names of fields only to a caller that redacts them, as this one does below.
   if (request.name == "slow") request.parameters.emplace_back("fields", "1");
   const Duration patience =
       request.name == "reload" ? NodeDocuments::reload_time : NodeDocuments::peer_time;

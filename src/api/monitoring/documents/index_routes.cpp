@@ -105,10 +105,6 @@ std::optional<Problem> problem_with_index(const cluster::View& view, const std::
   if (!is_strong && (index.unique || !index.prefix.empty()))
     return Problem(409, "wrong_type",
                    strong_bucket_advice("an index with unique or prefix", view, bucket).detail);
-  if (is_strong && !view.supports(Feature::strong_indexes))
-    return problem_of(feature_error(Feature::strong_indexes, "an index on a strong bucket"), false);
-  if (index.ignore_case != 0 && !view.supports(Feature::index_v2))
-    return problem_of(feature_error(Feature::index_v2, "an index with ignore_case"), false);
   return std::nullopt;
 }
 
@@ -138,11 +134,6 @@ Task<Checked<cluster::Applied>> change_index(const Call& call, cluster::CommandB
 }  // namespace
 
 Task<HttpResponse> get_indexes(Call call) {
-  // Older nodes report on one bucket at a time.
-  if (call.name.bucket.empty() && !call.services.metadata.view()->supports(Feature::index_v2)) {
-    const Error early = feature_error(Feature::index_v2, "listing the indexes of all buckets");
-    co_return problem_response(problem_of(early, false), call.asked);
-  }
   const std::vector<IndexStatus> indexes = co_await statuses_of(call);
   co_return json_response(call.asked, indexes_json(indexes));
 }
@@ -156,8 +147,7 @@ Task<HttpResponse> put_index(Call call) {
   if (!index) co_return problem_response(index.error(), call.asked);
   if (const auto problem = problem_with_index(*with.metadata.view(), bucket, *index))
     co_return problem_response(*problem, call.asked);
-  if (with.metadata.view()->supports(Feature::index_v2))
-    index->version = cluster::index_version_max;
+  index->version = cluster::index_version_max;
   if (const Status valid = cluster::check_index(*index); !valid)
     co_return problem_response(problem_of(valid.error(), false), call.asked);
   index->id = with.random.next() | 1;

@@ -30,11 +30,7 @@ struct UsedBuckets {
       last = kv::bucket_order(name->get<std::string>());
       names.emplace(last, name->get<std::string>());
     }
-    // A node of feature level 1 ignores the cursor and does not report that it cut its list.
-    const auto more = document.find("more");
-    if (more == document.end())
-      partial = partial || document.at(list).size() >= used_buckets_page_size;
-    else if (*more == true && (end.empty() || last < end))
+    if (document.contains("more") && document.at("more") == true && (end.empty() || last < end))
       end = last;
   }
 };

@@ -102,8 +102,7 @@ class SharedFaults {
       return "shard_no_majority";
     if (fault.code != "shard_degraded") return {};
     for (const NodeSituation& node : situation_.nodes)
-      // Release 0.2.0 does not say which voter is missing.
-      if (node.silent_for && !node.lost && (fault.about.empty() || fault.about == node.name))
+      if (node.silent_for && !node.lost && fault.about == node.name)
         return node.cut_off                      ? "region_unreachable"
                : *node.silent_for >= silent_long ? "node_silent"
                                                  : "node_down";

@@ -69,7 +69,6 @@ MemberFindings parse_findings(const Json& vitals) try {
   const Json stalled = vitals.value("stalled_shards", Json::object());
   for (const auto& [bucket, shards] : stalled.items())
     shards.get_to(findings.shards[bucket].stalled);
-  if (!vitals.contains("replicas")) return findings;  // up to release 0.6.0
   const Json& report = vitals.at("replicas");
   report.at("arc_count").get_to(findings.arcs.arc_count);
   findings.arcs.states = parse_states(report.at("states"));

@@ -6,7 +6,7 @@
 namespace ouro::api {
 
 /// Begins the text of such a NodeFault. The rest is a sentence about the other node, which is shown
-/// without the reporter's name. Release 0.2.0 shows the name and the full text.
+/// without the reporter's name.
 inline constexpr std::string_view about_another_node = "reports that ";
 
 }  // namespace ouro::api

@@ -28,12 +28,15 @@ std::optional<BucketParts> parse_size_report(const NodeDocument& node) {
   if (!node.error.empty() || !report.is_object() || !report.contains("parts")) return std::nullopt;
   BucketParts parts;
   for (const Json& part : report.at("parts")) {
-    if (!part.is_array() || part.size() < 4 || !part[0].is_string() ||
-        !part[1].is_number_unsigned() || !part[2].is_number_unsigned() || !part[3].is_number())
+    if (!part.is_array() || part.size() < 5 || !part[0].is_string() ||
+        !part[1].is_number_unsigned() || !part[2].is_number_unsigned() || !part[3].is_number() ||
+        !part[4].is_number())
       return std::nullopt;
-    BucketPart& parsed = parts[part[0].get<std::string>()];
-    parsed = {{}, part[1].get<std::uint64_t>(), part[2].get<double>(), part[3].get<double>()};
-    if (part.size() > 4 && part[4].is_number()) parsed.keys = part[4].get<double>();
+    parts[part[0].get<std::string>()] = {{},
+                                         part[1].get<std::uint64_t>(),
+                                         part[2].get<double>(),
+                                         part[3].get<double>(),
+                                         part[4].get<double>()};
   }
   return parts;
 }
@@ -66,7 +69,7 @@ void add_size_report(BucketParts& sums, NodeId node, const BucketParts& parts,
       if (part->second.generation != bucket.generation) continue;
       sum.bytes += part->second.bytes;
       sum.share += part->second.share;
-      sum.keys = sum.keys.value_or(0) + part->second.keys.value_or(0);
+      sum.keys += part->second.keys;
     } else if (bucket.shards == 0) {
       const auto [share, added] = shares.try_emplace(bucket.family());
       if (added) share->second = served_share(view, node, bucket.family());
@@ -88,7 +91,7 @@ std::string size_report_json(std::vector<BucketPart> parts, const cluster::View&
   Json rows = Json::array();
   for (const BucketPart& part : parts)
     rows.push_back(Json::array({part.bucket, part.generation, std::llround(part.bytes), part.share,
-                                std::llround(part.keys.value_or(0))}));
+                                std::llround(part.keys)}));
   return dump_json(Json{{"parts", std::move(rows)}});
 }
 
@@ -128,16 +131,13 @@ TotalSize total_size(const std::vector<NodeDocument>& nodes, const cluster::View
   total.partial = reports.size() < nodes.size();
   for (const auto& [node, parts] : reports) {
     total.partial = total.partial || parts.size() >= reported_buckets_max;
-    for (const auto& [name, part] : parts) {
-      sums.try_emplace(name);
-      if (!part.keys) total.keys.reset();
-    }
+    for (const auto& [name, part] : parts) sums.try_emplace(name);
   }
   for (const auto& [node, parts] : reports) add_size_report(sums, node, parts, view);
   for (const auto& [name, sum] : sums) {
     const double copies = std::max(sum.share, 1.0);
     total.bytes += sum.bytes / copies;
-    if (total.keys) *total.keys += sum.keys.value_or(0) / copies;
+    total.keys += sum.keys / copies;
     total.partial = total.partial || sum.share < whole_share;
   }
   return total;

@@ -25,8 +25,8 @@ struct BucketPart {
   std::string bucket;
   std::uint64_t generation = 0;
   double bytes = 0;
-  double share = 0;              ///< As kv::BucketSize::share; 0 if it has not been measured yet.
-  std::optional<double> keys{};  ///< Releases before 0.8.0 do not report it.
+  double share = 0;  ///< As kv::BucketSize::share; 0 if it has not been measured yet.
+  double keys = 0;
 };
 
 /// Of too many parts, it keeps those that are nearest to their quota, and then the largest.
@@ -39,7 +39,7 @@ cluster::StoredSizes sum_size_reports(const std::vector<NodeDocument>& nodes,
 
 /// Of all buckets together, with each key counted once.
 struct TotalSize {
-  std::optional<double> keys = 0;
+  double keys = 0;
   double bytes = 0;
   bool partial = false;  ///< A node did not report, or a part of a bucket has not been measured.
 };

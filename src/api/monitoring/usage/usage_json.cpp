@@ -74,9 +74,9 @@ Json ranked_entries(UsageRates rates, const cluster::StoredSizes& sizes, std::si
 }
 
 Json total_entry(const TotalSize& total) {
-  Json entry{{"bytes", std::llround(total.bytes)}, {"partial", total.partial}};
-  if (total.keys) entry["keys"] = std::llround(*total.keys);
-  return entry;
+  return {{"bytes", std::llround(total.bytes)},
+          {"partial", total.partial},
+          {"keys", std::llround(total.keys)}};
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 
 #include "api/monitoring/documents/documents_wire.hpp"
 #include "api/monitoring/vitals/vitals_json.hpp"
-#include "base/feature.hpp"
 #include "runtime/bulk_call.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -44,7 +43,7 @@ HistoryCopies::HistoryCopies(Parts parts) : parts_(parts) {
 Task<void> HistoryCopies::refresh() {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   const cluster::Node* const self = view->node(parts_.self);
-  if (refreshing_ || self == nullptr || !view->supports(Feature::history_copies)) co_return;
+  if (refreshing_ || self == nullptr) co_return;
   refreshing_ = true;
   const std::vector<cluster::Node> before = history_neighbors(*view, parts_.self, false);
   for (const cluster::Node& holder : before) {

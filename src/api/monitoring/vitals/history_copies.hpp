@@ -19,8 +19,8 @@
 namespace ouro::api {
 
 /// Copies the history of the two members that follow this node by id, and after a start restores
-/// this node's own from the two that precede it. Does nothing below feature level 3. Lives on the
-/// loop of `documents`, and borrows its parts.
+/// this node's own from the two that precede it. Lives on the loop of `documents`, and
+/// borrows its parts.
 class HistoryCopies {
  public:
   /// How often to refresh(). A crash loses the history of this long, or more on a slow link.

@@ -48,7 +48,7 @@ HttpResponse StartupHandler::respond(const HttpHead& head) {
     if (path == "/livez") return probe_response(asked(head.method), "alive", {}, verbose);
     if (path == "/startupz") return probe_response(asked(head.method), "started", {}, verbose);
     if (path == "/readyz")
-      return probe_response(asked(head.method), "ready", {{"storage", state_.problem}}, verbose);
+      return probe_response(asked(head.method), "ready", {{state_.check, state_.problem}}, verbose);
     if (path == "/metrics" && serves_metrics_) return metrics(head);
   }
   return startup_problem(asked(head.method), {503, "starting", state_.problem});

@@ -12,8 +12,9 @@
 namespace ouro::api {
 
 struct StartupState {
-  std::string problem;    ///< Why the node does not serve.
-  double rebuilding = 0;  ///< The share of its arcs that it has yet to fetch, 0 to 1.
+  std::string problem;            ///< Why the node does not serve.
+  double rebuilding = 0;          ///< The share of its arcs that it has yet to fetch, 0 to 1.
+  std::string check = "storage";  ///< The name of the check that /readyz?verbose shows as failed.
 };
 
 /// /livez and /startupz succeed, /readyz fails with the problem, and other requests get a retryable

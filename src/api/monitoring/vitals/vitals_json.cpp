@@ -120,15 +120,15 @@ Json entry_rows(const std::deque<History::Entry>& entries) {
   return rows;
 }
 
-// Later releases may append series to a row. Those of release 0.3.0 end before region_lag_us.
+// Later releases may append series to a row.
 bool parse_entry_rows(const Json& rows, std::deque<History::Entry>& entries) {
-  constexpr auto series_min = static_cast<std::size_t>(Series::region_lag_us);
   if (!rows.is_array() || rows.size() > History::coarse_size) return false;
   for (const Json& row : rows) {
-    if (!row.is_array() || row.size() <= series_min || !row[0].is_number_unsigned()) return false;
+    if (!row.is_array() || row.size() <= series_names.size() || !row[0].is_number_unsigned())
+      return false;
     History::Entry& entry = entries.emplace_back();
     entry.second = row[0].get<std::uint64_t>();
-    for (std::size_t i = 0; i < std::min(series_names.size(), row.size() - 1); ++i) {
+    for (std::size_t i = 0; i < series_names.size(); ++i) {
       if (!row[i + 1].is_number()) return false;
       entry.row[static_cast<Series>(i)] = row[i + 1].get<double>();
     }

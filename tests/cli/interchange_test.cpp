@@ -7,6 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <array>
 #include <string>
 #include <utility>
 #include <vector>
@@ -160,6 +161,27 @@ TEST_CASE("options name the key, the value and the encoding") {
   options.value_field = "name";
   options.encoding = "ISO-8859-1";
   CHECK(parse("ID;Name\n1;S\xe3o\n", options).pairs == "1=São;");
+}
+
+TEST_CASE("UTF-16 and UTF-32 need a byte order mark or their name") {
+  for (const auto& [encoding, mark, text] : std::vector<std::array<std::string, 3>>{
+           {"UTF-16LE", "\xff\xfe", "k\0,\0v\0"s},
+           {"UTF-16BE", "\xfe\xff", "\0k\0,\0v"s},
+           {"UTF-32LE", "\xff\xfe\0\0"s, "k\0\0\0,\0\0\0v\0\0\0"s},
+           {"UTF-32BE", "\0\0\xfe\xff"s, "\0\0\0k\0\0\0,\0\0\0v"s}}) {
+    ImportOptions options = into("b");
+    options.columns = {"key", "value"};
+    CHECK(parse(mark + text, options).pairs == "k=v;");
+    check_contains(parse(text, options).error, "--encoding");
+    options.encoding = encoding;
+    CHECK(parse(text, options).pairs == "k=v;");
+  }
+}
+
+TEST_CASE("text that begins like the mark of UTF-7 is UTF-8") {
+  ImportOptions options = into("b");
+  options.columns = {"key", "value"};
+  CHECK(parse("+/v8,v\n", options).pairs == "+/v8=v;");
 }
 
 TEST_CASE("of a response, what belongs to the value is exported") {

@@ -138,18 +138,10 @@ int run_user_set(const AccessArguments& arguments) {
   user.update(*changes);
   if (current.only_admin && !lists_admin(user.at("roles")))
     if (const auto code = confirm_loss_of_admin(arguments)) return *code;
-  // An older node may not know a limit.
-  for (const char* const limit : {"rate_limit", "byte_rate_limit"})
-    if (user.value(limit, std::uint64_t{0}) == 0) user.erase(limit);
   const std::string target = arguments.target("users");
-  Request request = json_request("PUT", target, user);
-  if (const bool exists = user.contains("name"); exists) {
-    Result<client::Client> client = client_for(arguments.reach);
-    if (!client) return tell_failure(client.error(), false);
-    const Result<client::Answer> shown = ask(*client, arguments.reach, {"GET", target});
-    if (!shown || !shown->ok()) return tell_failure(shown, false);
-    if (!shown->field("Accept-Patch").empty()) request = json_request("PATCH", target, *changes);
-  }
+  const bool exists = user.contains("name");
+  const Request request =
+      exists ? json_request("PATCH", target, *changes) : json_request("PUT", target, user);
   return send_access_change(arguments.reach, request, "user " + arguments.name + " was saved");
 }
 

@@ -38,7 +38,7 @@ std::optional<Holding> holding_of(const Json& node, const Json& arcs) {
   if (const Json hints = node.value("hints", Json()); hints.is_object())
     holding.hints = hints.value("bytes", std::uint64_t{0});
   for (const Json& figures : arcs.at("nodes")) {
-    // Releases before 0.5.0 lack `measuring`, and their sizes can be far too low.
+    // A node that did not respond has no figures.
     if (figures.value("node", "") != holding.name || figures.value("measuring", true)) continue;
     for (const Json& bytes : figures.value("bytes", Json::array())) {
       holding.arc_bytes.push_back(bytes.get<std::uint64_t>());

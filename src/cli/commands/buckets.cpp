@@ -231,7 +231,7 @@ int set_bucket(const BucketArguments& arguments) {
   const Json& changes = *parsed;
   Result<client::Client> client = client_for(arguments.reach);
   if (!client) return tell_failure(client.error(), false);
-  // What is not named stays as it is.
+  // A dry run shows the resulting properties.
   const Result<client::Answer> present =
       ask(*client, arguments.reach, {"GET", target_of(arguments.name)});
   if (!present || !present->ok()) return tell_failure(present, false);
@@ -250,21 +250,18 @@ int set_bucket(const BucketArguments& arguments) {
   for (const std::string& name : api::superseded_properties(nlohmann::json(properties), patch))
     properties.erase(name);
   properties.update(changes);
-  // A PUT can undo a concurrent change, but is all that an older cluster has.
-  const bool patches = !present->field("Accept-Patch").empty();
-  Request request = put_request(target_of(arguments.name), patches ? changes : properties);
-  if (patches) request.method = "PATCH";
+  Request request = put_request(target_of(arguments.name), changes);
+  request.method = "PATCH";
   if (arguments.dry_run && changes.contains("regions"))
     return show_layout_plan(arguments, request, properties);
   const bool asks = !arguments.yes && !arguments.dry_run;
   if (const auto code = confirm_risks(arguments.reach, request, !asks)) return *code;
   if (arguments.dry_run && is_strong) {
-    // Few of its properties can change. Release 0.2.0 has no dry runs, and rejects the parameter.
+    // Few of its properties can change.
     Request trial = request;
     trial.target += "?dry_run=1";
     const Result<client::Answer> answer = ask(*client, arguments.reach, trial);
-    if (!answer || (!answer->ok() && answer->code != "bad_parameter"))
-      return tell_failure(answer, false);
+    if (!answer || !answer->ok()) return tell_failure(answer, false);
   }
   if (arguments.dry_run) {
     print_text(arguments.reach.json ? properties.dump() + "\n" : properties_text(properties));

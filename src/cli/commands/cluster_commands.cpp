@@ -417,7 +417,7 @@ void add_cluster(CLI::App& app, Chosen& chosen) {
   twice.add_flag("--yes", arguments.yes, "Do not prompt for confirmation");
   CLI::App& level = operations.add(
       What::feature_level, "feature-level", "Raise the cluster's feature level; cannot be undone",
-      "  ouro cluster feature-level 2   after all nodes have been upgraded");
+      "  ouro cluster feature-level 9   after all nodes have been upgraded");
   level
       .add_option("LEVEL", arguments.level,
                   "New feature level; ouro cluster status shows the current one")

@@ -400,13 +400,7 @@ Result<ChangeResult> change_result(std::string_view json, std::uint64_t id) try 
     if (change.at("outcome") == "rolled_back") return ChangeResult::rolled_back;
     if (change.at("outcome") == "partial") return ChangeResult::partial;
   }
-  // Below feature level 5, only the audit trail has the outcome.
-  const std::string name = fmt::format("the change of epoch {}", id);
-  for (const Json& entry : cluster.value("audit", Json::array())) {
-    if (entry.at("what") == name + " is complete") return ChangeResult::completed;
-    if (entry.at("what") == name + " was rolled back") return ChangeResult::rolled_back;
-  }
-  return cluster.contains("ended_changes") ? ChangeResult::unknown : ChangeResult::completed;
+  return ChangeResult::unknown;
 } catch (const Json::exception&) {
   return not_understood();
 }

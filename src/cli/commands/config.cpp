@@ -5,7 +5,7 @@
 #include "cli/report.hpp"
 #include "runtime/url.hpp"
 #include "server/identity_config.hpp"
-#include "server/reload_report.hpp"
+#include "server/reload_socket.hpp"
 #include "server/serve.hpp"
 #include "server/settings.hpp"
 
@@ -97,10 +97,10 @@ int reload_by_request(const Reach& reach, const std::string& name) {
 int reload_by_signal(int pid, std::chrono::milliseconds timeout, const ConfigArguments& fallback) {
   const Status reloaded = server::reload_process(pid, timeout);
   if (reloaded) return done;
-  // After a package upgrade, the node runs the earlier release until it is restarted.
-  if (reloaded.error().code == ErrorCode::unsupported) {
-    say_warning(reloaded.error().message + "; check its log");
-    return fallback.file.empty() ? done : check_file(fallback);
+  // A node cannot report if the system forbids its socket.
+  if (reloaded.error().code == ErrorCode::unsupported && !fallback.file.empty()) {
+    say_warning(reloaded.error().message);
+    return check_file(fallback);
   }
   say_error(reloaded.error().message, "");
   return failed;

@@ -82,10 +82,9 @@ void merge_nodes(const Json& overview, Findings& findings) {
   }
 }
 
-/// Warns of a failed request, unless the node is too old for its route or the user lacks the grant.
+/// Warns of a failed request, unless the user lacks the grant.
 bool can_check(std::string_view subject, const Result<client::Answer>& answer, Findings& findings) {
-  if (answer && (answer->ok() || answer->status == 403 || answer->status == 404))
-    return answer->ok();
+  if (answer && (answer->ok() || answer->status == 403)) return answer->ok();
   const std::string why =
       answer ? fmt::format("{} {}", answer->status, answer->detail) : answer.error().message;
   findings.push_back({Grade::warning, fmt::format("could not check {}: {}", subject, why),
@@ -162,7 +161,6 @@ void look_at_backup(const Json& overview, Findings& findings) {
                                                duration_text(backup.value("age_seconds", 0.0)))});
 }
 
-/// Empty if the node is older than release 0.7.0.
 std::string replication_state(const Json& overview) {
   return overview.is_object() ? overview.value("replication", Json::object()).value("state", "")
                               : "";
@@ -171,7 +169,7 @@ std::string replication_state(const Json& overview) {
 /// Whether --wait has more to wait for. A node that does not respond may be starting.
 bool may_become_full(const Result<client::Answer>& answer, std::string_view state) {
   if (!answer || !answer->ok()) return exit_code_of(answer, false) != denied;
-  return !state.empty() && state != "full";
+  return state != "full";
 }
 
 /// Even without --wait, nodes that have just started, or whose repair is paused, get a moment to
@@ -191,15 +189,13 @@ Result<client::Answer> awaited_overview(client::Client& client, const DoctorArgu
 /// The advice that follows it has the remedies for replicas that are down or unavailable.
 Finding verdict_finding(const Json& overview) {
   const std::string state = replication_state(overview);
-  const Json health = overview.value("health", Json::object());
-  Finding verdict{.what = overview.value("replication", health).value("sentence", ""),
+  Finding verdict{.what = overview.value("replication", Json::object()).value("sentence", ""),
                   .is_verdict = true};
   if (state == "behind" || state == "rebuilding" || state == "unknown")
     verdict.fix = "ouro repair status";
   if (state == "unavailable")
     verdict.grade = Grade::problem;
-  else if (state.empty() ? health.value("status", "") != "healthy"
-                         : state == "down" || !verdict.fix.empty())
+  else if (state == "down" || !verdict.fix.empty())
     verdict.grade = Grade::warning;
   return verdict;
 }
@@ -223,19 +219,16 @@ void look_at_cluster(client::Client& client, const DoctorArguments& arguments, F
   }
   const Json overview = Json::parse(answer->body, nullptr, false);
   if (!overview.is_object()) return;
-  if (overview.contains("health")) findings.push_back(verdict_finding(overview));
+  if (overview.contains("replication")) findings.push_back(verdict_finding(overview));
   for (const Json& advice : overview.value("advice", Json::array()))
     if (!advice.contains("caused_by"))
       findings.push_back(
           {advice.value("severity", "") == "critical" ? Grade::problem : Grade::warning,
            advice.value("text", ""), advice.value("fix", ""), advice.value("code", "")});
-  if (const std::string state = replication_state(overview);
-      arguments.wait_seconds && state != "full")
+  if (arguments.wait_seconds && replication_state(overview) != "full")
     findings.push_back(
-        {Grade::problem, state.empty()
-                             ? "--wait needs a node of release 0.7.0 or later"
-                             : fmt::format("the cluster is not fully replicated after {} s",
-                                           *arguments.wait_seconds)});
+        {Grade::problem,
+         fmt::format("the cluster is not fully replicated after {} s", *arguments.wait_seconds)});
   if (std::string lag = lag_summary(overview); !lag.empty() && !has_advice(overview, "region_lag"))
     findings.push_back({Grade::fine, std::move(lag)});
   look_at_backup(overview, findings);

@@ -1,5 +1,6 @@
 // `ouro engine dump`.
 #include "base/base64.hpp"
+#include "base/text.hpp"
 #include "cli/commands/engine_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "engine/common/printable.hpp"
@@ -25,7 +26,7 @@ class Output {
     if (command_.json) {
       nlohmann::json line{{"table", table},
                           {"key", engine::printable(entry.key())},
-                          {"key_hex", engine::hexadecimal(entry.key())},
+                          {"key_hex", to_hex(entry.key())},
                           {"value_bytes", entry.value().size()}};
       if (!command_.keys_only)
         line["value_base64"] = encode_base64(entry.value(), Base64::standard);

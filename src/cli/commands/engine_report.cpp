@@ -1,9 +1,9 @@
 #include "cli/commands/engine_report.hpp"
 
+#include "base/text.hpp"
 #include "cli/plural.hpp"
 #include "cli/report.hpp"
 #include "engine/common/file_names.hpp"
-#include "engine/common/printable.hpp"
 #include "kv/storage/tables.hpp"
 #include "strong/host/shard_format.hpp"
 
@@ -19,7 +19,7 @@ using Json = nlohmann::ordered_json;
 using engine::TableSpec;
 
 std::string identity_text(const engine::DbIdentity& identity) {
-  return engine::hexadecimal({identity.data(), identity.size()});
+  return to_hex(std::string_view(identity.data(), identity.size()));
 }
 
 std::string name_of(const std::string& path) { return path.substr(path.rfind('/') + 1); }

@@ -1,4 +1,5 @@
 // `ouro import`: stores the keys of a file.
+#include "backup/http_cluster.hpp"
 #include "cli/commands/interchange_commands.hpp"
 #include "cli/exit_code.hpp"
 #include "cli/interchange/csv_scanner.hpp"
@@ -93,15 +94,31 @@ std::optional<Error> import_records(RecordReader& reader, Importer& importer) {
   }
 }
 
+/// Fails for a user without the permission backup.
+Result<backup::ClusterInfo> describe_target(BatchClient& batches) {
+  const auto send = [&batches](const sdk::Request& request) {
+    return batches.send({.target = request.target});
+  };
+  return backup::make_http_cluster(send, [] { return false; })->info();
+}
+
 int run_import(const ImportArguments& arguments) {
-  if (arguments.table)
-    return import_table(arguments.reach, {arguments.options.bucket, *arguments.table,
-                                          arguments.file, arguments.dry_run});
   Result<ImportOptions> options = import_options(arguments);
   if (!options) return tell_failure(options.error(), false);
   const Result<client::Client> client = client_for(arguments.reach);
   if (!client) return tell_failure(client.error(), false);
-  Importer importer(BatchClient(*client, arguments.reach.timeout_ms), arguments.dry_run);
+  BatchClient batches(*client, arguments.reach.timeout_ms);
+  const Result<backup::ClusterInfo> target = describe_target(batches);
+  // Ordinary writes need no such permission, and report other failures themselves.
+  if (!target && target.error().code == ErrorCode::unsupported) {
+    say_error(target.error().message, "");
+    return failed;
+  }
+  if (arguments.table)
+    return import_table(arguments.reach, {arguments.options.bucket, *arguments.table,
+                                          arguments.file, arguments.dry_run});
+  Importer importer(std::move(batches), arguments.dry_run,
+                    target && target->time_state != TimeState::stepped);
   options->bucket_type = [&importer](const std::string& bucket) {
     return importer.type_of(bucket);
   };
@@ -180,7 +197,8 @@ void add_import(CLI::App& app, Chosen& chosen) {
       ->type_name("PATH");
   add_csv_options(command, *arguments);
   command.add_option("--encoding", options.encoding,
-                     "Encoding of a file that is not Unicode, such as windows-1252");
+                     "Encoding of a file that is not UTF-8 and has no byte order mark, "
+                     "such as windows-1252");
   command.add_option("--utc-offset", arguments->utc_offset,
                      "Offset of expiry times that have none: UTC, or such as +01:00");
   command

@@ -61,10 +61,11 @@ IndexFinding oversized_finding(const std::string& bucket, const Json& index) {
   const std::string what = "index " + index.value("name", "") + " of " + bucket +
                            " has oversized keys, which every query must read" +
                            such_as_keys(index.at("oversized"));
-  return IndexFinding{escaped(what), index.value("version", 1) == 1
-                                         ? "create the index again at feature level 5, where only "
-                                           "its fields count toward the limits"
-                                         : "shorten their indexed arrays, or delete them"};
+  return IndexFinding{
+      escaped(what),
+      index.value("version", 1) == 1
+          ? "drop the index and create it again, so that only its fields count toward the limits"
+          : "shorten their indexed arrays, or delete them"};
 }
 
 IndexFinding unchecked_finding(const std::string& bucket, const Json& index) {

@@ -84,11 +84,9 @@ std::string incoming_shards_text(const Json& document) {
   return rows.size() > 1 ? aligned(rows) : "";
 }
 
-/// Rounds down, so that 100% means complete. Older nodes report no fraction.
+/// Rounds down, so that 100% means complete.
 std::string percent_received(const Json& arc) {
-  const Json fraction = arc.value("fraction", Json());
-  return fraction.is_number() ? fmt::format("{:.0f}%", std::floor(100 * fraction.get<double>()))
-                              : "-";
+  return fmt::format("{:.0f}%", std::floor(100 * arc.value("fraction", 0.0)));
 }
 
 std::string incoming_text(const Json& document) {

@@ -9,7 +9,7 @@
 namespace ouro::cli {
 namespace {
 
-/// The request itself will be rejected too, or the node's release has no warnings.
+/// The request itself will be rejected too.
 bool is_final_rejection(const client::Answer& answer) {
   return answer.status == 400 || answer.status == 401 || answer.status == 403 ||
          answer.status == 404 || answer.status == 422;

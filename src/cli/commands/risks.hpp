@@ -8,7 +8,7 @@
 namespace ouro::cli {
 
 /// Prints the node's warnings for `request` on standard error, and returns whether there were any
-/// or they could not be fetched. A node of an earlier release has none.
+/// or they could not be fetched.
 bool show_risks(const Reach& reach, Request request);
 
 /// The same, and then asks for confirmation in these cases, unless `yes` is set or standard

@@ -17,7 +17,7 @@ Json fetch_usage(client::Client& client, const Reach& reach, std::size_t limit) 
       ask(client, reach, {"GET", fmt::format("/v1/usage?limit={}", limit)});
   if (answer && answer->ok())
     if (Json usage = Json::parse(answer->body, nullptr, false); usage.is_object()) return usage;
-  if (!answer || (answer->status != 403 && answer->status != 404))
+  if (!answer || answer->status != 403)
     say("warning: usage is not shown, because the node did not report it");
   return Json::object();
 }

@@ -12,8 +12,8 @@
 
 namespace ouro::cli {
 
-/// GET /v1/usage. An empty object if the node runs an older release, or the user may not monitor.
-/// Other failures also print a warning.
+/// GET /v1/usage. An empty object if the user may not monitor. Other failures also print a
+/// warning.
 Json fetch_usage(client::Client& client, const Reach& reach, std::size_t limit);
 
 /// The headings and the cells of the rates in one entry of the usage.

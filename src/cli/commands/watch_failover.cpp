@@ -73,8 +73,7 @@ bool WatchFailover::read_members() {
   auto id = ring.at("cluster").get<std::string>();
   if (ring.contains("founding") && ring.at("founding").is_string())
     id += "." + ring.at("founding").get<std::string>();
-  // A cluster that release 0.1.0 founded gets its founding id later.
-  if (!id.starts_with(cluster_id_)) return false;
+  if (!cluster_id_.empty() && id != cluster_id_) return false;
   cluster_id_ = id;
   members_ = usable_members(ring, node_);
   for (const client::Endpoint& named : connection_.nodes)

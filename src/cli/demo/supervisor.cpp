@@ -77,12 +77,13 @@ BucketPlacement placement_at(const DemoState& state, const DemoState::Member& me
   const nlohmann::json& bucket = all["defaults"];
   if (bucket.contains("change") && bucket["change"].is_object())
     return {Stage::changing, bucket["change"].value("arcs_done", 0U)};
-  // The regions that a user has set in an earlier run are kept. So are those of a directory whose
-  // feature level has no default regions: its bucket `cities` names them.
-  const bool is_older = std::ranges::any_of(all["buckets"], [](const nlohmann::json& other) {
+  // The regions that a user has set in an earlier run are kept, also if only a bucket
+  // names them.
+  const bool has_own_regions = std::ranges::any_of(all["buckets"], [](const nlohmann::json& other) {
     return !other.value("regions", "").empty();
   });
-  return {is_older || !bucket.value("regions", "").empty() ? Stage::placed : Stage::first_region};
+  return {has_own_regions || !bucket.value("regions", "").empty() ? Stage::placed
+                                                                  : Stage::first_region};
 }
 
 }  // namespace

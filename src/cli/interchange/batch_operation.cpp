@@ -153,7 +153,7 @@ bool exceeds_write_limits(const ImportRecord& record, const BucketLimits& limits
 }
 
 std::vector<std::string> restore_parts(const ImportRecord& record, const BucketLimits& limits,
-                                       std::int64_t now_ms, unsigned feature_level) {
+                                       std::int64_t now_ms) {
   BackupRecord restored{record.key, {}};
   restored.values.reserve(record.values.size());
   for (const StoredValue& value : record.values) {
@@ -164,7 +164,7 @@ std::vector<std::string> restore_parts(const ImportRecord& record, const BucketL
     restored.values.push_back(
         {type, value.meta, static_cast<std::uint64_t>(expires_ms) * 1000, value.bytes});
   }
-  return record_parts(restored, feature_level);
+  return record_parts(restored);
 }
 
 }  // namespace ouro::cli

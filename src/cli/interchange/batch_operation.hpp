@@ -63,6 +63,6 @@ bool exceeds_write_limits(const ImportRecord& record, const BucketLimits& limits
 /// The record as bodies for POST /v1/backup/records; see record_parts(). It must have no
 /// limit_violation().
 std::vector<std::string> restore_parts(const ImportRecord& record, const BucketLimits& limits,
-                                       std::int64_t now_ms, unsigned feature_level);
+                                       std::int64_t now_ms);
 
 }  // namespace ouro::cli

@@ -1,6 +1,5 @@
 #include "cli/interchange/importer.hpp"
 
-#include "base/feature.hpp"
 #include "base/hash.hpp"
 #include "cli/commands/type_hints.hpp"
 #include "cli/exit_code.hpp"
@@ -327,8 +326,8 @@ bool Importer::write_after_read(const ImportRecord& record, const BucketLimits& 
     }
     context = found->value("context", "");
   }
-  if (exceeds_write_limits(record, limits) || (record.values.size() > separate_writes_max &&
-                                               supports(restore_level(), Feature::record_writes)))
+  if (exceeds_write_limits(record, limits) ||
+      (record.values.size() > separate_writes_max && may_restore_))
     return restore(record, limits);
   for (auto value = record.values.rbegin(); !dry_run_ && value != record.values.rend(); ++value) {
     const std::string once = sdk::new_idempotency_key();
@@ -341,23 +340,12 @@ bool Importer::write_after_read(const ImportRecord& record, const BucketLimits& 
   return true;
 }
 
-unsigned Importer::restore_level() {
-  if (!restore_level_) {
-    const Result<client::Answer> answer = batches_.send({.target = "/v1/backup"});
-    const Json info = answer && answer->ok() ? Json::parse(answer->body, nullptr, false) : Json();
-    const bool usable = info.is_object() && info.value("time_state", "") != "stepped";
-    restore_level_ = usable ? info.value("feature_level", 0U) : 0;
-  }
-  return *restore_level_;
-}
-
 // A dry run sends no records, which checks the permission and writes nothing.
 bool Importer::restore(const ImportRecord& record, const BucketLimits& limits) {
-  const std::optional<client::Answer> answer =
-      batches_.restore(record.bucket,
-                       dry_run_ ? std::vector<std::string>(1)
-                                : restore_parts(record, limits, unix_time_ms(), restore_level()),
-                       limits.type == "counter");
+  const std::optional<client::Answer> answer = batches_.restore(
+      record.bucket,
+      dry_run_ ? std::vector<std::string>(1) : restore_parts(record, limits, unix_time_ms()),
+      limits.type == "counter");
   if (!answer) return false;
   if (answer->ok()) {
     ++stored_;

@@ -19,7 +19,9 @@ namespace ouro::cli {
 /// A dry run makes the same decisions as a real one and leaves out only the writes.
 class Importer {
  public:
-  Importer(BatchClient batches, bool dry_run) : batches_(std::move(batches)), dry_run_(dry_run) {}
+  /// `may_restore`: the user has the permission, and the cluster accepts restores now.
+  Importer(BatchClient batches, bool dry_run, bool may_restore)
+      : batches_(std::move(batches)), dry_run_(dry_run), may_restore_(may_restore) {}
 
   /// Both return false after reporting a failure that ends the import. A rejected record does not.
   bool add(ImportRecord record);
@@ -85,8 +87,6 @@ class Importer {
   /// rejections exit with 1.
   void note_failure(const Origin& origin, const client::Answer& answer);
   bool write_after_read(const ImportRecord& record, const BucketLimits& limits);
-  /// The cluster's feature level, or 0 if this user cannot restore now.
-  unsigned restore_level();
   bool restore(const ImportRecord& record, const BucketLimits& limits);
   void reject(const Origin& origin, std::string_view reason);
   /// Returns whether the operation succeeded, and rejects the record if not.
@@ -94,9 +94,9 @@ class Importer {
 
   BatchClient batches_;
   const bool dry_run_;
+  const bool may_restore_;
   std::map<std::string, BucketLimits> limits_;
   bool limits_unknown_ = false;
-  std::optional<unsigned> restore_level_;
 
   std::optional<OpenSet> open_set_;
   std::vector<QueuedWrite> queue_;

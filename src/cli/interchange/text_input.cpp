@@ -1,16 +1,22 @@
 #include "cli/interchange/text_input.hpp"
 
 #include <iconv.h>
+#include <unicode/ucnv.h>
 #include <zlib.h>
 
 #include <cerrno>
+#include <cstdint>
 #include <memory>
 #include <utility>
 
+// An empty stand-in for ICU's data. Recognizing a byte order mark reads none of it, but would make
+// a static link include all 31 MB. ICU rejects the stand-in if a function does need data.
+extern "C" {
+alignas(16) extern const char U_ICUDATA_ENTRY_POINT[64] = {};
+}
+
 namespace ouro::cli {
 namespace {
-
-using namespace std::string_view_literals;
 
 constexpr std::size_t decoded_piece_size = 65'536;
 constexpr std::size_t magic_size = 4;
@@ -119,14 +125,14 @@ class Transcoder {
   std::string input_;
 };
 
-/// Every supported format starts with an ASCII character, so NUL bytes reveal UTF-16 without a BOM.
-std::string detected_encoding(std::string_view magic) {
-  if (magic == "\xff\xfe\0\0"sv) return "UTF-32LE";
-  if (magic == "\0\0\xfe\xff"sv) return "UTF-32BE";
-  if (magic.starts_with("\xff\xfe")) return "UTF-16LE";
-  if (magic.starts_with("\xfe\xff")) return "UTF-16BE";
-  if (magic.size() < 2 || (magic[0] == '\0') == (magic[1] == '\0')) return "";
-  return magic[0] == '\0' ? "UTF-16BE" : "UTF-16LE";
+/// UTF-16 or UTF-32 with its byte order, or "". UTF-8 needs no conversion, and the mark of UTF-7 is
+/// also plain text.
+std::string encoding_of_mark(std::string_view magic) {
+  UErrorCode status = U_ZERO_ERROR;
+  const char* const found = ucnv_detectUnicodeSignature(
+      magic.data(), static_cast<std::int32_t>(magic.size()), nullptr, &status);
+  const std::string name = found != nullptr ? found : "";
+  return name.starts_with("UTF-16") || name.starts_with("UTF-32") ? name : "";
 }
 
 }  // namespace
@@ -165,7 +171,11 @@ Result<ByteSource> decoded_source(ByteSource raw, const std::string& encoding) {
     return bad_stream("the file is a workbook or a ZIP archive; save it as CSV, or extract it");
   if (*magic == "\x28\xb5\x2f\xfd" || *magic == "\xfd\x37zX")
     return bad_stream("the file is compressed with zstd or xz; decompress it, or use gzip");
-  const std::string name = encoding.empty() ? detected_encoding(*magic) : encoding;
+  const std::string name = encoding.empty() ? encoding_of_mark(*magic) : encoding;
+  if (name.empty() && magic->substr(0, 2).contains('\0'))
+    return bad_stream(
+        "the file begins with NUL bytes, so it is not UTF-8; pass --encoding, such as --encoding "
+        "UTF-16LE");
   if (!name.empty()) {
     iconv_t converter = iconv_open("UTF-8", name.c_str());
     if (reinterpret_cast<std::intptr_t>(converter) == -1)

@@ -24,8 +24,8 @@ Result<bool> is_gzip(ByteSource& source);
 Status verify_gzip(ByteSource source);
 
 /// Decompresses gzip, converts to UTF-8 and drops a byte order mark. With an empty `encoding`,
-/// UTF-16 and UTF-32 are recognized and all else passes unchanged. Fails for formats that are
-/// recognizably not text, such as a workbook.
+/// UTF-16 and UTF-32 are recognized by that mark and all else passes unchanged. Fails for input
+/// that is recognizably not text, such as a workbook or one that begins with NUL bytes.
 Result<ByteSource> decoded_source(ByteSource raw, const std::string& encoding);
 
 /// A buffer over a source that counts lines. LF, CR and CRLF each end one.

@@ -1,19 +1,35 @@
 #!/usr/bin/env bash
 # Applies the manifests, then replaces the outdated pods one at a time.
 #
-#   deploy/kubernetes/update.sh [KUSTOMIZATION_DIRECTORY [NAMESPACE]]
+#   deploy/kubernetes/update.sh [--stop-all] [KUSTOMIZATION_DIRECTORY [NAMESPACE]]
 #
 # A pod is replaced only when all others have been ready for 30 seconds, and through the Eviction
 # API, so that the disruption budget also holds against a concurrent drain. It is safe to interrupt
 # the script and run it again.
 #
+# --stop-all deletes all outdated pods at once, regardless of the budget, and the cluster is
+# unavailable until all have started. A cluster below feature level 8 needs that: its new pods are
+# not ready until every member runs the new image.
+#
 # The number of pods stays as it is, whatever `replicas` the manifests have: scale.sh changes it.
 set -euo pipefail
 
+stop_all=false
+if [[ ${1:-} == --stop-all ]]; then
+  stop_all=true
+  shift
+fi
+for argument in "$@"; do
+  if [[ $argument == -* ]] || (($# > 2)); then
+    echo "usage: $0 [--stop-all] [KUSTOMIZATION_DIRECTORY [NAMESPACE]]" >&2
+    exit 2
+  fi
+done
 manifests=${1:-$(dirname "$0")}
 namespace=${2:-ouro}
 poll_seconds=5
 stable_polls=6
+hint_polls=24
 
 kube() { kubectl --namespace "$namespace" "$@"; }
 
@@ -91,15 +107,25 @@ trap 'rm -r "$overlay"' EXIT
 kube patch statefulset ouro --patch '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}'
 apply_without_replicas
 
-candidate="" polls=0 reported=""
+candidate="" polls=0 reported="" stalled=0
 while true; do
   survey
   ((${#unready[@]} + ${#outdated[@]} > 0)) || break
+  if $stop_all && ((${#outdated[@]} > 0)); then
+    echo "stopping ${outdated[*]}"
+    kube delete pod --wait=false --ignore-not-found "${outdated[@]}"
+    sleep "$poll_seconds"
+    continue
+  fi
   pod=$(replaceable_pod)
   [[ $pod == "$candidate" ]] || { candidate=$pod polls=0; }
   if [[ -z $pod ]]; then
-    [[ $reported == "${unready[*]}" ]] || echo "waiting until ready: ${unready[*]}"
-    reported=${unready[*]}
+    if [[ $reported != "${unready[*]}" ]]; then
+      echo "waiting until ready: ${unready[*]}"
+      reported=${unready[*]} stalled=0
+    elif ((++stalled == hint_polls && ${#outdated[@]} > 0)); then
+      echo "hint: if a new pod waits for the other members to be upgraded, run this script with --stop-all"
+    fi
   elif ((polls++ == stable_polls)); then
     evict "$pod"
     candidate=""

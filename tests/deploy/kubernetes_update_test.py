@@ -49,13 +49,16 @@ class Model:
         self.revision = {f"ouro-{ordinal}": "old" for ordinal in range(pods)}
         self.ready_from = dict.fromkeys(self.revision, 0)
         self.evicted_at = {}
+        self.deletions = []  # each with its step
+        self.waits_for_all = False  # below feature level 8, a new pod is ready only once all are new
         self.rejections = []  # the statuses and reasons of the next evictions
 
     def pod(self, name):
         """A terminating pod is still ready, and is then absent for a step."""
         age = self.step - self.evicted_at.get(name, -RESTART_STEPS)
         terminating = {"deletionTimestamp": "2026-01-01T00:00:00Z"} if age == 1 else {}
-        ready = terminating or self.step >= self.ready_from[name]
+        waits = self.waits_for_all and self.revision[name] == "new" and "old" in self.revision.values()
+        ready = terminating or (self.step >= self.ready_from[name] and not waits)
         labels = {"controller-revision-hash": "old" if terminating else self.revision[name]}
         return None if age == 2 else {
             "apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "labels": labels, **terminating},
@@ -67,6 +70,9 @@ class Model:
             return failure(*self.rejections.pop(0))
         others_ready_for = min(self.step - at for other, at in self.ready_from.items() if other != name)
         self.evictions.append((name, others_ready_for))
+        return self.replace(name)
+
+    def replace(self, name):
         self.revision[name], self.evicted_at[name] = "new", self.step
         self.ready_from[name] = self.step + RESTART_STEPS + 1
         return 201, {"kind": "Status", "apiVersion": "v1", "status": "Success"}
@@ -88,6 +94,9 @@ class Model:
                          "items": list(filter(None, map(self.pod, self.revision)))}
         if method == "POST" and path == f"/api/v1/namespaces/ouro/pods/{json.loads(body)['metadata']['name']}/eviction":
             return self.evict(path.split("/")[-2])
+        if method == "DELETE" and (name := path.removeprefix("/api/v1/namespaces/ouro/pods/")) in self.revision:
+            self.deletions.append((name, self.step))
+            return self.replace(name)
         return failure(404, "NotFound")
 
 
@@ -113,7 +122,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(json.dumps(document).encode())
 
-    do_PATCH = do_POST = do_GET
+    do_DELETE = do_PATCH = do_POST = do_GET
 
     def log_message(self, *_):
         """Keeps the test's output clean."""
@@ -123,7 +132,7 @@ class Update(unittest.TestCase):
     def setUp(self):
         self.model = Model()
 
-    def update(self, replicas=3):
+    def update(self, replicas=3, options=()):
         """Runs the script without its pauses on a manifest with `replicas`, and returns the finished process."""
         with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server, tempfile.TemporaryDirectory() as home:
             server.model = self.model
@@ -137,16 +146,18 @@ class Update(unittest.TestCase):
                     command kubectl -s http://127.0.0.1:{server.server_port} "$@"
                 }}
                 export -f sleep kubectl
-                exec "$0" "$HOME"
+                exec "$0" "$@" "$HOME"
             """
-            done = subprocess.run(["bash", "-c", functions, SCRIPT], capture_output=True, text=True, timeout=600,
-                                  env={"PATH": os.environ["PATH"], "HOME": home, "KUBECONFIG": os.devnull}, check=False)
+            done = subprocess.run(["bash", "-c", functions, SCRIPT, *options], capture_output=True, text=True,
+                                  env={"PATH": os.environ["PATH"], "HOME": home, "KUBECONFIG": os.devnull},
+                                  timeout=600, check=False)
             server.shutdown()
             return done
 
     def assert_replaced(self, done, order):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertEqual([name for name, _ in self.model.evictions], [f"ouro-{ordinal}" for ordinal in order])
+        self.assertEqual(self.model.deletions, [])
         self.assertGreaterEqual(min(steps for _, steps in self.model.evictions), 6)
         self.assertGreaterEqual(self.model.step, max(self.model.ready_from.values()))
 
@@ -180,6 +191,31 @@ class Update(unittest.TestCase):
         done = self.update()
         self.assertIn("Forbidden", done.stderr)
         self.assertEqual((done.returncode, self.model.evictions), (1, []))
+
+    def assert_stopped_together(self, done, order):
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        names, steps = zip(*self.model.deletions)
+        self.assertEqual((list(names), len(set(steps))), ([f"ouro-{ordinal}" for ordinal in order], 1))
+        self.assertGreaterEqual(self.model.step, max(self.model.ready_from.values()))
+
+    def test_stop_all_replaces_every_pod_at_once_after_the_controller_has_the_new_template(self):
+        self.model.waits_for_all = True
+        self.assert_stopped_together(self.update(options=["--stop-all"]), [2, 1, 0])
+        self.assertEqual(self.model.evictions, [])
+
+    def test_a_rolling_update_of_pods_that_wait_for_each_other_stops_one_and_stop_all_completes_it(self):
+        self.model.waits_for_all = True
+        self.assertIn("--stop-all", self.update().stdout)
+        self.assertEqual(([name for name, _ in self.model.evictions], self.model.deletions), (["ouro-2"], []))
+
+        self.model = Model()
+        self.model.waits_for_all, self.model.revision["ouro-2"] = True, "new"
+        self.assert_stopped_together(self.update(options=["--stop-all"]), [1, 0])
+
+    def test_an_unknown_option_changes_nothing(self):
+        done = self.update(options=["--stop"])
+        self.assertIn("usage:", done.stderr)
+        self.assertEqual((done.returncode, self.model.patches), (2, []))
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
-# From the root of the repository: docker build -f deploy/Dockerfile -t ouro:0.8.0 .
+# From the root of the repository: docker build -f deploy/Dockerfile -t ouro:0.9.0 .
 #
 # To compile nothing, give a directory with a finished Debian package as the context, and name the file:
-#   docker build -f deploy/Dockerfile -t ouro:0.8.0 --build-arg PACKAGE=ouro_0.8.0_amd64.deb build/packages
+#   docker build -f deploy/Dockerfile -t ouro:0.9.0 --build-arg PACKAGE=ouro_0.9.0_amd64.deb build/packages
 FROM debian:12-slim AS build
 ARG PACKAGE=""
 # The scripts get GCC and Python from conda-forge, because Debian's are too old.

@@ -5,7 +5,7 @@
 name: ouro
 
 x-container: &container
-  image: ouro:0.8.0
+  image: ouro:0.9.0
   pull_policy: never
   read_only: true
   cap_drop: [ALL]

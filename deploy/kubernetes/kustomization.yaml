@@ -9,7 +9,7 @@ resources:
   - nodes.yaml
   - backup.yaml
   - restore.yaml
-  # For restores to a point in time, at feature level 6:
+  # For restores to a point in time:
   # - follower.yaml
 configMapGenerator:
   # With a constant name, running pods see a change, and `ouro config reload` applies it.
@@ -20,4 +20,4 @@ images:
   # Set newName to the image in your registry.
   - name: ouro
     newName: ouro
-    newTag: 0.8.0
+    newTag: 0.9.0

@@ -8,6 +8,7 @@
 
 #include <fmt/core.h>
 
+#include <iterator>
 #include <span>
 #include <utility>
 
@@ -31,7 +32,7 @@ std::string escaped_sortable(const Value& value) {
 }
 
 void append_hash(std::string& out, std::uint64_t hash) {
-  for (int shift = 28; shift >= 0; shift -= 4) out += "0123456789abcdef"[hash >> shift & 15];
+  fmt::format_to(std::back_inserter(out), "{:08x}", static_cast<std::uint32_t>(hash));
 }
 
 std::string with_partition(std::string out, std::span<const Value> partition) {

@@ -36,7 +36,7 @@ struct ShardStatus {
   ring::Token first_token = 0;
   bool incoming = false;  ///< As in cluster::ShardPlacement, also without a leader.
   SplitStage split = SplitStage::none;
-  /// Of the keys and their values alone. Needs Feature::shard_growth.
+  /// Of the keys and their values alone.
   std::optional<std::uint64_t> client_bytes{};
 };
 
@@ -88,8 +88,8 @@ class Admin {
 
   /// Succeeds once every shard has a leader. `has_keys` is called before and after the name is
   /// suspended. Errors: exists (it has keys), busy (a member is silent, or the name is being
-  /// changed), invalid_argument (a property rule or the limit on replicas), unsupported (feature
-  /// level), timeout (also if the bucket was created and is not usable yet).
+  /// changed), invalid_argument (a property rule or the limit on replicas), timeout (also if the
+  /// bucket was created and is not usable yet).
   virtual Task<Status> create(AdminRequest request, cluster::BucketProperties properties,
                               KeyCheck has_keys) = 0;
   /// Succeeds once every shard is sealed and the name is an ordinary one again. After the error

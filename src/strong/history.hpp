@@ -7,8 +7,7 @@
 
 namespace ouro::strong {
 
-/// A reading of a shard's hybrid clock, in microseconds since 1970. 0: unknown, as it is below
-/// Feature::history.
+/// A reading of a shard's hybrid clock, in microseconds since 1970. 0: unknown.
 using Stamp = std::uint64_t;
 
 using ouro::ChangeCause;

@@ -7,7 +7,7 @@
 
 namespace ouro::strong {
 
-/// Response: Inventory. Needs Feature::conversions.
+/// Response: Inventory.
 struct InventoryCall {
   std::uint64_t fence_birth = 0;  ///< Of the cluster::RetryFence. 0: no requests are listed.
   std::string position{};         ///< Inventory::next of the previous page, or empty.

@@ -155,8 +155,6 @@ class Leadership {
   /// term. It never decreases, and never exceeds the time that has passed since that write.
   virtual Duration served() const = 0;
   virtual WallReading wall() const = 0;
-  /// Of the cluster, as far as this node knows. It never decreases.
-  virtual std::uint32_t feature_level() const = 0;
   virtual std::shared_ptr<const Rows> rows() const = 0;
   /// Shared by all leaders on this loop. Not null.
   virtual std::shared_ptr<LeaderBudget> budget() const = 0;

@@ -200,11 +200,9 @@ struct Txn {
   std::vector<Operation> otherwise{};
   std::string idempotency_key{};  ///< Empty: none. Ignored if neither branch writes.
   Caller caller{};
-  /// Of a single get without conditions, from feature level 5: only this much of a large value is
-  /// wanted.
+  /// Of a single get without conditions: only this much of a large value is wanted.
   ByteSlice slice{};
-  /// Its values were stored before, so a unique index accepts those that it cannot check. The
-  /// Service clears it without Feature::unchecked_keys.
+  /// Its values were stored before, so a unique index accepts those that it cannot check.
   bool restores = false;
 };
 
@@ -316,7 +314,7 @@ struct Watch {
   /// "now", "0" (the keys of one cut, then the changes after it) or a cursor for the same prefix.
   std::string since{};
   bool values = false;  ///< Changes carry the values that they wrote.
-  /// Report FeedMarks. From Feature::history on, "0" then lists the keys without a cut.
+  /// Report FeedMarks. "0" then lists the keys without a cut.
   bool marks = false;
   bool awaits_resolved = false;  ///< With `marks`: next() also returns for a new resolved stamp.
   bool old = false;              ///< Changes carry what they replaced.
@@ -328,7 +326,7 @@ struct Watch {
 struct EventValue {
   std::string content_type{};
   SharedBytes bytes{};
-  std::string meta{};  ///< From Feature::history on.
+  std::string meta{};
 };
 
 /// What a change has replaced.
@@ -347,7 +345,7 @@ struct Change {
   std::optional<EventValue> value{};  ///< If it exists and values were requested.
   WallTime expires = 0;               ///< 0: never.
   bool leased = false;
-  // The rest is unset in a first copy, and below Feature::history.
+  // The rest is unset in a first copy, and for an event that was stored without a stamp.
   Stamp stamp = 0;
   std::uint32_t home = 0;  ///< With `stamp`, it identifies the transaction.
   ChangeCause cause = ChangeCause::write;

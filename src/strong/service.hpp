@@ -110,7 +110,7 @@ class Service {
   /// The same guarantee. An index that a shard does not have is index_building.
   virtual Task<Outcome<IndexListing>> scan_index(Target target, IndexScan scan) = 0;
   /// `prefix` is that of the query's keys. It only saves work, so a caller can go on after a
-  /// failure, such as that below Feature::reservations.
+  /// failure.
   virtual Task<Outcome<Reserved>> reserve(Target target, std::string prefix, Reserve request) = 0;
   /// One element for each of up to 1,024 index ids. Neither a shard that does not respond nor a
   /// restore makes it fail.

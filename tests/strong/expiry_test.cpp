@@ -1,6 +1,7 @@
 // The expiry of keys, and the two times of a shard, on the real state machine.
 #include "strong/host/serving_clock.hpp"
 #include "tests/strong/fake_bucket.hpp"
+#include "tests/strong/old_rows.hpp"
 #include "tests/support/catch.hpp"
 
 namespace ouro::strong::expiry_test {
@@ -120,12 +121,11 @@ TEST_CASE("after a reboot an overdue key is unavailable until the wall clock is 
 }
 
 TEST_CASE("only an overdue key makes a cut unavailable") {
-  FakeBucket bucket(2, false, {.feature_level = 2});
+  FakeBucket bucket(2);
   Txn txn = txn_of({put_op(bucket.key_in(1), "value")});
-  // At level 2 its receipt goes into the expiry index.
   if (GENERATE(true, false)) txn.idempotency_key = "once";
   REQUIRE(state_of(bucket.start(txn)) == "ok");
-  bucket.around.feature_level = GENERATE(3U, 6U);  // by holds, and in rounds
+  restart_with(bucket, 1, merge_times);  // which puts the receipt into the expiry index
   const std::string key = bucket.key_in(1, 1);
   put_for(bucket, key, 1800);
   put_for(bucket, bucket.key_in(1, 2), 7200);
@@ -136,7 +136,9 @@ TEST_CASE("only an overdue key makes a cut unavailable") {
   if (replaced) REQUIRE(state_of(bucket.start(txn_of({put_op(key, "lasting")}))) == "ok");
   bucket.around.wall_error = 1h;
   bucket.advance(100ms);
-  CHECK(state_of(bucket.start(0, CutCall{{}, {0, 1}})) == (replaced ? "ok" : "expiry_unconfirmed"));
+  const unsigned coordinator = GENERATE(0U, 1U);  // in rounds, and by holds
+  CHECK(state_of(bucket.start(coordinator, CutCall{{}, {0, 1}})) ==
+        (replaced ? "ok" : "expiry_unconfirmed"));
 }
 
 TEST_CASE("a gap of less than a second makes no key unavailable") {
@@ -196,12 +198,14 @@ TEST_CASE("receipts and events outlast an outage") {
   CHECK(bucket.leader(0).applied_rows().size() == 2);  // the state and the key
 }
 
-TEST_CASE("keys and leases keep their deadlines when the feature level rises") {
-  FakeBucket bucket(1, false, {.feature_level = 2});
+TEST_CASE("keys and leases that release 0.2.0 stored keep their deadlines") {
+  FakeBucket bucket(1);
   put_for(bucket, "key", 100);
   const Revision lease = got<Lease>(bucket.start(0, GrantCall{100})).id;
   pass(bucket, 10s);
-  bucket.around.feature_level = 3;
+  bucket.leader(0).machine()->checkpoint();
+  bucket.settle();
+  restart_with(bucket, 0, merge_times);
   pass(bucket, 10s);
   CHECK(ttl_of(bucket, "key") == 80);
   bucket.leader(0).machine()->checkpoint();
@@ -210,6 +214,19 @@ TEST_CASE("keys and leases keep their deadlines when the feature level rises") {
   CHECK(ttl_of(bucket, "key") == 50);
   const LeaseCall show{LeaseCall::Action::show, lease};
   CHECK(got<Lease>(bucket.start(0, show)).remaining_ms / 1000 == 80);
+}
+
+TEST_CASE("a receipt that release 0.2.0 stored is found, and deleted after an hour") {
+  FakeBucket bucket(1);
+  Txn txn = txn_of({add_op("n", 1)});
+  txn.idempotency_key = "once";
+  bucket.start(txn);
+  restart_with(bucket, 0, merge_times);
+  REQUIRE(bucket.count(0, RowKind::expiry) == 1);
+  CHECK(bytes_of(got<TxnResult>(bucket.start(txn)).results.at(0)) == "1");
+  bucket.skip(1h);
+  bucket.advance(1s);
+  CHECK(bucket.leader(0).applied_rows().size() == 2);  // the state and the key
 }
 
 TEST_CASE("an idle shard with a lease logs its time once a minute, and an election loses none") {

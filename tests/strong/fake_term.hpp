@@ -38,7 +38,6 @@ struct ShardFaults {
 /// What all leaders of a bucket share.
 struct Surroundings {
   Instant now{std::chrono::hours(1)};
-  std::uint32_t feature_level = 3;
   Duration wall_error{};
   bool wall_steady = true;
   std::uint64_t boot = 0;  ///< Of the next leaders.
@@ -90,7 +89,6 @@ class FakeTerm final : public Leadership {
   Instant now() const override { return parts_.around.now; }
   Duration served() const override { return parts_.served_before + (now() - started_); }
   WallReading wall() const override;
-  std::uint32_t feature_level() const override { return parts_.around.feature_level; }
   std::shared_ptr<const Rows> rows() const override { return rows_; }
   std::shared_ptr<LeaderBudget> budget() const override { return parts_.around.budget; }
   Ticket write(std::vector<RowChange> changes) override;

@@ -13,9 +13,8 @@
 
 namespace ouro::strong::fake::growth {
 
-/// It is watched, and has the feature level of splits.
 struct Growing : FakeBucket {
-  explicit Growing(unsigned shards = 1) : FakeBucket(shards, true, {.feature_level = 5}) {}
+  explicit Growing(unsigned shards = 1, bool watch = true) : FakeBucket(shards, watch) {}
 
   /// A key that is in `shard` once there are `count`.
   [[nodiscard]] std::string key(unsigned shard, unsigned index = 0, unsigned count = 2) const {

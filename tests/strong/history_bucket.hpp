@@ -11,8 +11,7 @@ namespace ouro::strong::fake {
 
 struct HistoryBucket : growth::Growing {
   /// If `retained`, it keeps an hour of changes and their old values. Otherwise it is not watched.
-  explicit HistoryBucket(unsigned shards = 1, bool retained = true) : Growing(shards) {
-    around.feature_level = 6;
+  explicit HistoryBucket(unsigned shards = 1, bool retained = true) : Growing(shards, false) {
     properties.watch = properties.old_values = retained;
     properties.history_seconds = retained ? 3600 : 0;
     pass({});

@@ -1,6 +1,7 @@
 // The change log of a shard: what its events carry, and for how long it keeps them.
 #include "strong/row_heads.hpp"
 #include "tests/strong/history_bucket.hpp"
+#include "tests/strong/old_rows.hpp"
 
 #include <string>
 #include <vector>
@@ -251,20 +252,54 @@ TEST_CASE("history begins again after a forced recovery, with the keys of lost l
   CHECK(purged.events.at(0).cause == ChangeCause::lease);
 }
 
-TEST_CASE("a watch with values goes on when the feature level rises", "[history]") {
+/// What release 0.5.0 stored for a put of "1" to "k" in a watched bucket.
+void store_unstamped_put(RowMap& rows) {
+  const Revision etag = first_revision(1) + 1;
+  const SharedBytes value(std::string("1"));
+  const SharedBytes values(to_bytes(ValueRow{.values = {{.bytes = value}}}));
+  const StateRow state{.revision = etag, .position = 1, .value_bytes = values.size()};
+  rows = {{row_key(RowKind::state), SharedBytes(to_bytes(state))},
+          {row_key(RowKind::key, "k"), SharedBytes(to_bytes(KeyRow{.etag = etag, .value = value}))},
+          {row_key(RowKind::events, 1), SharedBytes(to_bytes(EventRow{.events = {{"k", etag}}}))},
+          {row_key(RowKind::values, 1), values}};
+}
+
+TEST_CASE("a watch with values goes on from events that have no stamps", "[history]") {
   growth::Growing bucket;
-  bucket.put("k", "1");
-  for (const auto& [key, row] : bucket.leader(0).applied_rows())
-    CHECK(!row.view().starts_with(std::string_view("\x83\x00", 2)));
-  bucket.around.feature_level = 6;
+  restart_with(bucket, 0, store_unstamped_put);
   bucket.put("k", "2");
   const Events events = got<Events>(bucket.start(0, PollCall{FeedPosition(), "", 0, true}));
   CHECK(transitions(events.groups.at(0).events) + transitions(events.groups.at(1).events) ==
         ">1 >2 ");
-  CHECK(events.groups[1].stamp != 0);
+  CHECK((events.groups[0].stamp == 0 && events.groups[1].stamp != 0));
   bucket.skip(11min);
   bucket.advance(1s);
   CHECK(bucket.leader(0).applied_rows().size() == 2);
+}
+
+TEST_CASE("a full disk takes the values of events that have no stamps", "[history]") {
+  growth::Growing bucket;
+  restart_with(bucket, 0, store_unstamped_put);
+  bucket.advance(300ms);
+  REQUIRE(bucket.count(0, RowKind::values) == 1);
+  bucket.faults(0).out_of_space = true;
+  bucket.advance(300ms);
+  CHECK(bucket.count(0, RowKind::values) == 0);
+  CHECK(state_of(bucket.start(0, PollCall{FeedPosition(), "", 0, true})) == "cursor_too_old");
+  CHECK(got<Events>(bucket.start(0, PollCall{FeedPosition()})).groups.size() == 1);
+}
+
+TEST_CASE("a write that began before its bucket was watched has a stamp", "[history]") {
+  FakeBucket bucket(1);
+  bucket.faults(0).cold = true;
+  const Awaited put = bucket.post(txn_of({put_op("k", "1")}));
+  REQUIRE(bucket.step());  // it now waits for the disk
+  bucket.properties.watch = true;
+  bucket.settle();
+  REQUIRE(state_of(put) == "ok");
+  const Events events = got<Events>(bucket.start(0, PollCall{FeedPosition(), "", 0, true}));
+  CHECK(transitions(events.groups.at(0).events) == ">1 ");
+  CHECK(events.groups[0].stamp != 0);
 }
 
 }  // namespace ouro::strong::history_test

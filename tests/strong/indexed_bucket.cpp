@@ -1,6 +1,5 @@
 #include "tests/strong/indexed_bucket.hpp"
 
-#include "base/feature.hpp"
 #include "base/text.hpp"
 #include "strong/model/index/claims.hpp"
 #include "strong/model/index/index_census.hpp"
@@ -54,8 +53,8 @@ std::string IndexedBucket::write(Txn txn) {
 
 std::string IndexedBucket::list(IndexRange range, bool reverse, std::uint32_t page_size) {
   for (std::string keys;;) {
-    const MergeRun page = merge_page(*this, {{.reverse = reverse, .index = range}, page_size},
-                                     supports(around.feature_level, Feature::page_outlines));
+    const MergeRun page =
+        merge_page(*this, {{.reverse = reverse, .index = range}, page_size}, true);
     if (page.state != "ok") return page.state;
     for (const Listed& item : page.listing.items) keys += item.key + " ";
     if (!page.listing.more) return keys;

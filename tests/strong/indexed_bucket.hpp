@@ -14,8 +14,7 @@ namespace ouro::strong::fake {
 
 class IndexedBucket : public FakeBucket {
  public:
-  explicit IndexedBucket(unsigned shards, std::uint32_t level = 6)
-      : FakeBucket(shards, false, {.feature_level = level}) {}
+  explicit IndexedBucket(unsigned shards) : FakeBucket(shards) {}
 
   /// Sets its name, id and version. Leaders notice it at their next tick.
   void declare(cluster::IndexDefinition index);

@@ -15,7 +15,7 @@ using dynamodb::literals::expression;
 using Returns = Operation::Returns;
 
 struct ItemBucket : FakeBucket {
-  explicit ItemBucket(bool watch = false) : FakeBucket(2, watch, {.feature_level = 5}) {
+  explicit ItemBucket(bool watch = false) : FakeBucket(2, watch) {
     properties.type = cluster::BucketType::dynamodb;
     properties.value_max = limits_of(properties).value_size;
   }
@@ -95,7 +95,7 @@ TEST_CASE("a bucket of tables has larger transactions, which still fit a log ent
   CHECK(state_of(bucket.start(txn_of({a}))) == "ok");
   CHECK(state_of(bucket.start(txn_of({a, b}))) == "ok");
   CHECK(bucket.count(0, RowKind::events) == 2);
-  CHECK(bucket.count(0, RowKind::values) == 1);
+  CHECK(bucket.count(0, RowKind::new_value) == 3);
   CHECK(state_of(bucket.start(txn_of({get_op(a.key), get_op(b.key), get_op(bucket.key_in(1))}))) ==
         "ok");
   CHECK(state_of(bucket.start(txn_of({get_op(a.key), get_op(b.key), a, b}))) == "txn_too_large");

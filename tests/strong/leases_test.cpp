@@ -1,5 +1,4 @@
 // Leases, locks, fences and TTLs on the real state machine.
-#include "strong/model/encoding.hpp"
 #include "tests/strong/fake_bucket.hpp"
 #include "tests/support/catch.hpp"
 
@@ -231,7 +230,7 @@ TEST_CASE("once a lease has ended no request sees its keys, although their rows 
 }
 
 TEST_CASE("the rows of ended leases neither fill a range nor hide its other keys", "[existence]") {
-  FakeBucket bucket(2, false, {.feature_level = 4});
+  FakeBucket bucket(2);
   std::vector<std::string> keys;
   for (unsigned i = 0; i <= 2 * existence_keys_max; ++i) keys.push_back(bucket.key_in(1, i));
   std::ranges::sort(keys);
@@ -332,28 +331,6 @@ TEST_CASE("the keys of many leases are deleted together") {
   bucket.advance(1100ms);
   CHECK(bucket.count(1, RowKind::key) + bucket.count(0, RowKind::lease) == 0);
   CHECK(std::ranges::count_if(bucket.history, requests_to<PrepareCall>(1)) == 3);
-}
-
-TEST_CASE("below feature level 3 all rows and requests have the format of release 0.2.0") {
-  FakeBucket bucket(2, true, {.feature_level = 2});
-  const Revision lease = grant(bucket, 1);
-  Txn txn = leased_put(bucket.key_in(1), lease);
-  txn.then[0].ttl_seconds = 5;
-  txn.idempotency_key = "once";
-  bucket.start(txn);
-  CHECK(bucket.read(bucket.key_in(1)) == "leased");
-  CHECK(listed(bucket, 1, got<Cut>(bucket.start(0, CutCall{{}, {0, 1}})).pins.at(1)) == 1);
-  bucket.start(1, PollCall{});
-  bucket.advance(1100ms);
-  CHECK(bucket.read(bucket.key_in(1)) == "absent");
-  for (const FakeBucket::Sent& sent : bucket.history) {
-    CHECK(sent.request.index() <= ShardRequest(LocksCall()).index());
-    CHECK(encode_shard_request(sent.request).view().front() == 1);
-  }
-  for (const unsigned shard : {0, 1}) {
-    CHECK(bucket.count(shard, RowKind::values) + bucket.count(shard, RowKind::retention) == 0);
-    CHECK(bucket.leader(shard).applied_rows().at(row_key(RowKind::state)).view().front() == 1);
-  }
 }
 
 TEST_CASE("a lease takes 1,000 keys, not counting those that were deleted") {

@@ -50,7 +50,8 @@ TEST_CASE("a cut waits for a committed transaction that is not delivered") {
   const std::string key = bucket.key_in(1);
   bucket.delays = requests_to<ResolveCall>(1);
   bucket.start(txn_of({put_op(bucket.key_in(0), "1"), put_op(key, "1")}));
-  const Awaited cut = bucket.start(0, CutCall{{}, {0, 1}});
+  const unsigned coordinator = GENERATE(0U, 1U);  // in rounds, and by holds
+  const Awaited cut = bucket.start(coordinator, CutCall{{}, {0, 1}});
   CHECK(state_of(cut) == "waiting");
   bucket.delays = nullptr;
   bucket.settle();
@@ -64,7 +65,8 @@ TEST_CASE("a cut shows acknowledged writes and no later ones until it is idle fo
   const Txn transfer = txn_of({add_op(a, -1), add_op(b, 1)});
   bucket.faults(1).applies = false;
   REQUIRE(state_of(bucket.start(transfer)) == "ok");
-  const Awaited cutting = bucket.start(0, CutCall{{}, {0, 1}});
+  const unsigned coordinator = GENERATE(0U, 1U);  // in rounds, and by holds
+  const Awaited cutting = bucket.start(coordinator, CutCall{{}, {0, 1}});
   const Awaited later = bucket.start(transfer);
   CHECK(state_of(cutting) == "waiting");
   bucket.faults(1).applies = true;
@@ -145,7 +147,7 @@ TEST_CASE("each event has the value that it wrote, until a full disk needs the s
   bucket.faults(0).out_of_space = true;
   bucket.faults(0).log_limit = 0;
   bucket.advance(300ms);
-  CHECK(bucket.count(0, RowKind::values) == 0);
+  CHECK(bucket.count(0, RowKind::new_value) == 0);
   CHECK(state_of(bucket.start(0, PollCall{start, "k", 0, true})) == "cursor_too_old");
   CHECK(got<Events>(bucket.start(0, PollCall{start, "k"})).groups.size() == 3);
 }

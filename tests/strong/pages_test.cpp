@@ -202,15 +202,14 @@ TEST_CASE("a shard reads a page in groups, and ends it after one if it is late",
   }
 }
 
-TEST_CASE("a late fetch shortens a page, except for a node of 0.6.0", "[pages]") {
+TEST_CASE("a late fetch shortens a page", "[pages]") {
   IndexedBucket bucket(2);
   fill(bucket, 100, 300);
-  const auto read_late = [&bucket](const PageCall& call, bool by_release = false) {
+  const auto read_late = [&bucket](const PageCall& call) {
     PageMerge merge({call, 100}, 2, true);
     for (auto round = merge.next_round(true); !round.empty(); round = merge.next_round(true)) {
       std::vector<ShardResponse> responses;
       for (PageMerge::Ask& ask : round) {
-        if (by_release && ask.call.step == PageStep::fetch) ask.call.items_max = 2;
         const SeparatedRows rows(bucket.leader(ask.place));
         const PageSource source{rows.snapshot()};
         const StepTimer& timer = ask.call.step == PageStep::fetch ? always_late : untimed;
@@ -230,7 +229,6 @@ TEST_CASE("a late fetch shortens a page, except for a node of 0.6.0", "[pages]")
     CHECK(page.next == (reverse ? key_of(99 - count) + '\0' : key_of(count)));
   }
   CHECK(read_late({.values = true, .tables = {1}}).more);
-  CHECK(read_late({.values = true}, true).items.size() == 100);
 }
 
 TEST_CASE("a page fetches the values that a split has moved since its outline", "[pages]") {

@@ -15,7 +15,7 @@ bool commit_with_change_at(unsigned steps, unsigned variant) {
   const unsigned shard = variant % 3;
   const std::size_t survivors = variant / 3 % 2;
   const bool lingers = variant / 6 % 2 == 1;
-  FakeBucket bucket(4, false, {.feature_level = variant < 12 ? 3U : 6U});
+  FakeBucket bucket(4);
   Txn txn;
   for (unsigned each = 0; each < 3; ++each) txn.then.push_back(add_op(bucket.key_in(each), 1));
   txn.idempotency_key = "once";
@@ -40,7 +40,7 @@ bool commit_with_change_at(unsigned steps, unsigned variant) {
 }
 
 TEST_CASE("a commit is atomic and happens once, whichever leader changes at whichever step") {
-  for (unsigned variant = 0; variant < 24; ++variant) {
+  for (unsigned variant = 0; variant < 12; ++variant) {
     unsigned steps = 0;
     for (;; ++steps) {
       CAPTURE(variant, steps);
@@ -53,8 +53,7 @@ TEST_CASE("a commit is atomic and happens once, whichever leader changes at whic
 /// Transfers between accounts, each of which also counts itself, and reads of all accounts.
 class Bank {
  public:
-  Bank(std::uint64_t seed, std::uint32_t level) : random_(seed) {
-    bucket_.around.feature_level = level;
+  explicit Bank(std::uint64_t seed) : random_(seed) {
     for (unsigned account = 0; account < 5; ++account)
       accounts_.push_back(bucket_.key_in(account % 4, account));
     bucket_.faults(static_cast<unsigned>(random_.below(4))).cold = true;
@@ -64,7 +63,7 @@ class Bank {
     for (int step = 0; step < 2500; ++step) {
       if (random_.one_in(50)) transfer();
       if (random_.one_in(120)) audit();
-      if (bucket_.around.feature_level >= 6 && step % 800 == 400)
+      if (step % 800 == 400)
         cuts_.push_back(bucket_.post(0, CutCall{{}, bucket_.layout().all(), false, true}));
       if (faults) disturb();
       bucket_.step(&random_);
@@ -165,23 +164,19 @@ class Bank {
 
 TEST_CASE("rival transactions all finish without a timeout", "[ascending][whole_request]") {
   for (const std::uint64_t seed : Seeds(20)) {
-    for (const std::uint32_t level : {3U, 6U}) {
-      CAPTURE(seed, level);
-      Bank bank(seed, level);
-      bank.run(false);
-      bank.verify(false);
-    }
+    CAPTURE(seed);
+    Bank bank(seed);
+    bank.run(false);
+    bank.verify(false);
   }
 }
 
 TEST_CASE("transfers stay atomic and honest under leader changes and lost or repeated messages") {
   for (const std::uint64_t seed : Seeds(20)) {
-    for (const std::uint32_t level : {3U, 6U}) {
-      CAPTURE(seed, level);
-      Bank bank(seed, level);
-      bank.run(true);
-      bank.verify(true);
-    }
+    CAPTURE(seed);
+    Bank bank(seed);
+    bank.run(true);
+    bank.verify(true);
   }
 }
 

@@ -193,8 +193,14 @@ TEST_CASE("the abort of an earlier term's attempt spares the attempt of the next
   const Awaited txn = bucket.start(txn_of({add_op(a, 1), add_op(b, 1), add_op(c, 1)}));
   const UniqueId first = last_sent<PrepareCall>(bucket).attempt;
   bucket.change_leader(0);
+  // Shard 1 would refuse the next attempt until it has inquired about the first.
+  bucket.delays = [](const FakeBucket::Sent& sent) {
+    return std::holds_alternative<PrepareCall>(sent.request);
+  };
   bucket.advance(1500ms);
   CHECK(last_sent<PrepareCall>(bucket).attempt != first);
+  bucket.delays = requests_to<PrepareCall>(2);
+  bucket.settle();
   bucket.start(1, ResolveCall{first});
   CHECK(bucket.count(1, RowKind::hold) == 1);
   bucket.delays = nullptr;

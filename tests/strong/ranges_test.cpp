@@ -118,7 +118,7 @@ TEST_CASE("ranges with too many keys fail the transaction, and nothing is delete
 
 Compare any_in(std::string prefix) { return {.range = TxnRange{std::move(prefix)}}; }
 
-TEST_CASE("whether a range has a key is known for any size, from level 4", "[existence]") {
+TEST_CASE("whether a range has a key is known for any size", "[existence]") {
   for (const unsigned shards : {1, 4}) {
     CAPTURE(shards);
     FakeBucket bucket(shards);
@@ -126,8 +126,6 @@ TEST_CASE("whether a range has a key is known for any size, from level 4", "[exi
     bucket.start(txn_of({put_op("q/1", "1"), put_op("q/2", "2")}));
     Txn reading{.compare = {any_in("p/"), any_in("none/"), any_in("q/")},
                 .otherwise = {get_all({"q/"})}};
-    CHECK(state_of(bucket.start(reading)) == "txn_too_large");
-    bucket.around.feature_level = 4;
     const TxnResult result = got<TxnResult>(bucket.start(reading));
     CHECK(result.compared == std::vector<bool>{true, false, true});
     CHECK(contents(result.results.at(0)) == "q/1=1 q/2=2 ");

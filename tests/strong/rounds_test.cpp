@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 using Contents = std::map<std::string, std::string>;
 
 struct Wide : growth::Growing {
-  explicit Wide(unsigned shards) : Growing(shards) { around.feature_level = 6; }
+  explicit Wide(unsigned shards) : Growing(shards) {}
 
   /// Adds 1 to, or reads, a key of each shard from `first` on.
   Txn on_all(bool writes = true, unsigned first = 0) const {
@@ -75,15 +75,6 @@ TEST_CASE("a request asks all its shards before the second has responded", "[rou
   bucket.proceed();
   CHECK(state_of(request) == "ok");
   CHECK(bucket.quiescent());
-}
-
-TEST_CASE("below feature level 6, shards get only the requests that they know", "[rounds]") {
-  Wide bucket(4);
-  bucket.around.feature_level = 5;
-  CHECK(state_of(bucket.start(bucket.on_all())) == "ok");
-  CHECK(last_sent<PrepareCall>(bucket).no_wait_bytes == 0);
-  CHECK(state_of(bucket.cut()) == "ok");
-  CHECK(bucket.sent<ResumeCall>() == 0);
 }
 
 TEST_CASE("a refused attempt frees the higher shards, and its aborts spare the next one",

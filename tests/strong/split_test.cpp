@@ -1,6 +1,7 @@
 // Splits of shards on the real state machine.
 #include "strong/model/encoding.hpp"
 #include "tests/strong/growing_bucket.hpp"
+#include "tests/strong/old_rows.hpp"
 #include "tests/support/catch.hpp"
 
 #include <string>
@@ -233,7 +234,7 @@ TEST_CASE("a receipt is found after its keys were divided", "[split]") {
   for (unsigned shard = 0; shard < 4; ++shard) CHECK(bucket.count(shard, RowKind::receipt) == 0);
 }
 
-TEST_CASE("a receipt moves with its lowest token, and one from level 5 is copied", "[split]") {
+TEST_CASE("a receipt moves with its lowest token, and one without a token is copied", "[split]") {
   Growing bucket;
   std::vector<Txn> sent;
   const auto send = [&](const std::vector<unsigned>& shards, std::vector<Operation> more = {}) {
@@ -252,7 +253,7 @@ TEST_CASE("a receipt moves with its lowest token, and one from level 5 is copied
 
   // By token, the order of the shards is 0, 2, 1, 3.
   send({3});
-  bucket.around.feature_level = 6;
+  restart_with(bucket, 0, untag_receipts);
   send({3});
   send({1, 2, 3});
   send({3}, {ranged});

@@ -21,7 +21,7 @@ TableDefinition orders(std::uint64_t id, std::uint64_t ttl_index = 0) {
 
 struct TableBucket : FakeBucket {
   explicit TableBucket(unsigned shards, const TableDefinition& table = orders(1))
-      : FakeBucket(shards, false, {.feature_level = 5}) {
+      : FakeBucket(shards) {
     declare({table});
     advance(500ms);
   }

@@ -3,6 +3,7 @@
 #include "strong/model/index/index_rows.hpp"
 #include "strong/model/index/json_schema.hpp"
 #include "tests/strong/indexed_bucket.hpp"
+#include "tests/strong/old_rows.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/seeds.hpp"
 
@@ -104,29 +105,39 @@ TEST_CASE("a value that a unique index exempts need not be checkable") {
   CHECK(bucket.put("other/a", behind_mark(both)) == "ok");
 }
 
+/// Removes the marker of what `put` has stored, and the mark of the bucket's only index.
+void unmark(RowMap& rows, const IndexedBucket& bucket, const Operation& put) {
+  SharedBytes& stored = rows.at(row_key(RowKind::index_state, bucket.around.indexes.at(0).id));
+  IndexStateRow state = from_bytes<IndexStateRow>(stored).value();
+  state.marked = false;
+  stored = SharedBytes(to_bytes(state));
+  const SharedIndexes indexes{state.index};
+  const KeyEntries entries = entries_in(indexes, bucket.layout(), put.key, put.value.view());
+  REQUIRE(rows.erase(entries.markers.at(0).key) == 1);
+}
+
 TEST_CASE("stored keys that a unique index cannot check are listed until they change") {
-  IndexedBucket bucket(2, 5);
+  IndexedBucket bucket(2);
   const std::string a = bucket.key_in(0), b = bucket.key_in(1);
   Txn txn = txn_of(
       {put_op(a, behind_mark(with_u("1"))), put_op(b, with_u("{}")), put_op("c", with_u("1"))});
   SECTION("from before the index") {
-    bucket.around.feature_level = 6;
     REQUIRE(bucket.write(txn) == "ok");
     bucket.build(unique_u());
   }
   SECTION("from a restore") {
-    bucket.around.feature_level = 6;
     bucket.build(unique_u());
     txn.restores = true;
     REQUIRE(bucket.write(txn) == "ok");
   }
-  SECTION("from an earlier feature level") {
+  SECTION("from release 0.5.0, which stored no markers") {
     bucket.build(unique_u());
+    txn.restores = true;
     REQUIRE(bucket.write(txn) == "ok");
-    bucket.advance(std::chrono::seconds(1));
-    CHECK(bucket.progress().unchecked.empty());
-    bucket.around.feature_level = 6;
-    bucket.advance(std::chrono::seconds(1));
+    bucket.advance(1s);
+    for (const unsigned shard : {0U, 1U})
+      restart_with(bucket, shard, [&](RowMap& rows) { unmark(rows, bucket, txn.then[shard]); });
+    bucket.advance(1s);
   }
   CHECK(bucket.progress().state == IndexProgress::State::ready);
   CHECK((bucket.progress().unchecked == std::vector{std::min(a, b), std::max(a, b)}));

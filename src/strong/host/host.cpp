@@ -1,7 +1,6 @@
 #include "strong/host/host.hpp"
 
 #include "base/check.hpp"
-#include "base/feature.hpp"
 #include "cluster/state/names.hpp"
 #include "engine/maintenance.hpp"
 #include "engine/reserve.hpp"
@@ -167,8 +166,6 @@ void Host::look_at_disk() {
   const bool full = context_.is_full();
   if (!full) reserve_used_ = 0;
   context_.declines = full || retiring_;
-  context_.reports_full =
-      full && context_.parts.metadata.view()->supports(Feature::full_disk_reports);
 }
 
 // `data` does not see the writes of shards, and by itself measures only once a second.

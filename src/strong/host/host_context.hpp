@@ -102,7 +102,6 @@ struct HostContext {
   std::function<void(ShardId)> request_turn;  ///< Advances that replica soon.
   Status writable;                            ///< As this node's databases say.
   bool declines = false;                      ///< This node should not lead.
-  bool reports_full = false;                  ///< To its peers.
   /// A leader has written so many bytes, which its next turn proposes.
   std::function<void(ShardId, std::size_t)> logged;
   std::set<NodeId> declining_peers;

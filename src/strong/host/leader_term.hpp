@@ -56,13 +56,12 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   }
   cluster::RestoreLocks restore_locks() const override {
     const cluster::View& view = *assignment_.view;
-    if (!view.has_restore_locks() || !view.supports(Feature::shard_restore_locks)) return {};
+    if (!view.has_restore_locks()) return {};
     return view.restore_locks(*assignment_.name);
   }
   Instant now() const override { return host_.now(); }
   Duration served() const override;
   WallReading wall() const override { return host_.parts.wall(); }
-  std::uint32_t feature_level() const override { return assignment_.view->feature_level(); }
   std::shared_ptr<const Rows> rows() const override { return rows_; }
   std::shared_ptr<LeaderBudget> budget() const override { return host_.leader_budget; }
   Ticket write(std::vector<RowChange> changes) override;

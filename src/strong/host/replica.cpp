@@ -1,7 +1,6 @@
 #include "strong/host/replica.hpp"
 
 #include "base/check.hpp"
-#include "base/feature.hpp"
 #include "cluster/log_limits.hpp"
 #include "raft/quorum.hpp"
 #include "runtime/coroutine.hpp"
@@ -58,8 +57,6 @@ Replica::Replica(HostContext& host, ShardId id, Assignment assignment, StoredRep
       core_(shard_core_options(host.parts.self, assignment_), host.parts.loop.random(),
             std::move(stored.raft)),
       retention_(host.parts.retained_log_bytes),
-      retains_log_(position_.recorded.end != 0 ||
-                   assignment_.view->supports(Feature::log_catch_up)),
       discardable_end_(position_.recorded.end),
       serving_clock_(host.now()),
       leader_seen_(host.now()),
@@ -74,10 +71,7 @@ Replica::Replica(HostContext& host, ShardId id, Assignment assignment, StoredRep
 
 Replica::~Replica() = default;
 
-void Replica::assign(Assignment assignment) {
-  assignment_ = std::move(assignment);
-  retains_log_ = retains_log_ || assignment_.view->supports(Feature::log_catch_up);
-}
+void Replica::assign(Assignment assignment) { assignment_ = std::move(assignment); }
 
 void Replica::step(raft::Packet packet, const SpaceAdvice& advice,
                    const RetentionAdvice& retention) {
@@ -142,7 +136,7 @@ void Replica::tick() {
   follow_role();
   if (leader_) leader_->tick();
   keep_row_counter();
-  if (leader_ && retains_log_) advise_retention();
+  if (leader_) advise_retention();
   if (host_.is_full()) free_retained_log();
 }
 
@@ -157,8 +151,7 @@ void Replica::advise_retention() {
 }
 
 RetentionAdvice Replica::retention_for(const raft::Packet& packet) const {
-  const bool advises = retains_log_ && packet.kind == raft::PacketKind::heartbeat;
-  return advises ? retention_.advice() : RetentionAdvice();
+  return packet.kind == raft::PacketKind::heartbeat ? retention_.advice() : RetentionAdvice();
 }
 
 bool Replica::installs_snapshot() const {
@@ -169,7 +162,7 @@ bool Replica::installs_snapshot() const {
 raft::Index Replica::keep_from() const {
   if (discarding_) return position_.first;
   if (installs_snapshot()) return raft::number_max;
-  const bool retains = retains_log_ && !host_.is_full() && !receiver_->progress();
+  const bool retains = !host_.is_full() && !receiver_->progress();
   raft::Index from = retains ? retention_.keep_from() : raft::number_max;
   for (const auto& [node, pin] : pins_) from = std::min(from, pin.next);
   return from;
@@ -269,9 +262,8 @@ void Replica::compact() {
   compact_keeping(kept);
 }
 
-// Without a retained log, a member that is down would have to copy the whole shard.
 bool Replica::trim_log() {
-  if (stopped_ || !retains_log_) return true;
+  if (stopped_) return true;
   if (!is_log_pinned()) compact_keeping(0);
   host_.request_turn(id_);
   return position_.first >= core_.log().last() && writes_in_progress_ == 0;
@@ -301,8 +293,7 @@ void Replica::compact_keeping(std::size_t kept) {
 
 std::optional<Replica::Write> Replica::stage(engine::Batch& batch) {
   if (stopped_) return std::nullopt;
-  TurnWrites writes{committed_, ready_ ? &*ready_ : nullptr, keep_from()};
-  if (retains_log_) writes.retained_bytes = retention_.bytes();
+  TurnWrites writes{committed_, ready_ ? &*ready_ : nullptr, keep_from(), retention_.bytes()};
   // A snapshot deletes the stored log in one batch, so a long one is trimmed first.
   if (installs_snapshot() && position_.first + trimmed_entries_max < position_.memory_first)
     writes.ready = nullptr;
@@ -440,8 +431,8 @@ ReplicaSurvey Replica::survey() const {
   survey.intact = survey.intact && !is_incomplete();
   survey.configuration = log.configuration();
   survey.bytes = bytes_;
-  if (term != nullptr) survey.prepared = term->machine().prepared();
-  if (term != nullptr && assignment_.view->supports(Feature::shard_growth)) {
+  if (term != nullptr) {
+    survey.prepared = term->machine().prepared();
     survey.split = term->machine().split_stage();
     // During a recount, the last size may include rows that a split has moved away.
     if (const auto& counter = row_counter(); counter && counter->count().complete)

@@ -84,8 +84,6 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   SpaceAdvice advice_for(NodeId node) const;
   /// What to send with one of its packets. Only heartbeats carry advice.
   RetentionAdvice retention_for(const raft::Packet& packet) const;
-  /// Whether the feature level lets replicas catch up from the log on disk.
-  bool retains_log() const { return retains_log_; }
   raft::Index first_stored() const { return position_.first; }
   std::uint64_t retained_bytes() const { return retention_.bytes(); }
   /// Errors: stale_epoch for a sender of another group or an earlier term, no_space.
@@ -155,7 +153,6 @@ class Replica final : public std::enable_shared_from_this<Replica> {
   std::uint64_t compacted_at_ = 0;  // applied_bytes_ then
 
   LogRetention retention_;
-  bool retains_log_ = false;
   raft::Index inherited_match_ = 0;  // assumed of followers that have not responded in this term
   raft::Index discardable_end_;      // RetainedLog::end, as the engine has written it
   raft::Index discarded_end_ = 0;    // of the latest attempt

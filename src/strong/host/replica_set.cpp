@@ -1,6 +1,5 @@
 #include "strong/host/replica_set.hpp"
 
-#include "base/feature.hpp"
 #include "base/hash.hpp"
 #include "runtime/on_lane.hpp"
 #include "strong/host/value_repair.hpp"
@@ -215,7 +214,7 @@ Task<Status> ReplicaSet::open(ShardId id) {
                      host_.parts.log_bytes / assigned_.size() / 2};
   // One attempt: by the time of another, the group may need the replica again.
   order.evicted = evicted_.erase(id) > 0;
-  if (order.damaged && assignment.view->supports(Feature::shard_repair)) order.lost = lost_;
+  if (order.damaged) order.lost = lost_;
   const std::optional<std::uint64_t> file = damaged_file_;
   stored_.insert(id);
   auto work = [disk = host_.storage.disk, order] { return open_replica(disk, order); };

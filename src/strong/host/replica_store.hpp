@@ -59,7 +59,7 @@ struct ReplicaOrder {
   std::size_t tail_bytes = 0;  ///< How much of the log before the snapshot to load.
   bool evicted = false;        ///< It is to be reset, and its rows are to be deleted.
   /// Where it is damaged. With this, it keeps its vote and its log if only rows or applied entries
-  /// are lost. Needs Feature::shard_repair.
+  /// are lost.
   std::optional<LostRange> lost{};
 };
 
@@ -94,8 +94,8 @@ struct TurnWrites {
   std::span<const raft::Entry> committed{};
   const raft::Ready* ready = nullptr;
   raft::Index keep_from = raft::number_max;  ///< Entries from here on stay after leaving memory.
-  /// The size of those that have left it. Nothing below feature level 5, which has no row for it.
-  std::optional<std::uint64_t> retained_bytes{};
+  /// The size of those that have left it.
+  std::uint64_t retained_bytes = 0;
   /// Takes the place of an incomplete slot once its entry is applied.
   std::optional<SlotReplacement> replacement{};
 };

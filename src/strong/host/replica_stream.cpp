@@ -54,7 +54,7 @@ Task<void> ReplicaStream::run(std::shared_ptr<Replica> replica, NodeId to, raft:
 
 Task<Status> ReplicaStream::transfer() {
   Result<raft::Index> reached = raft::Index();
-  if (replica_.retains_log() && !lacks_only_rows()) reached = co_await send_missed_entries(*this);
+  if (!lacks_only_rows()) reached = co_await send_missed_entries(*this);
   if (reached && *reached == 0) {
     pin() = pin_after_rows(replica_);
     reached = co_await send_snapshot(*this);

@@ -47,8 +47,7 @@ void stage_trim(engine::Batch& batch, ShardId id, DiskPosition& position,
   remove_entries(batch, id, position.first, first - 1);
   position.first = first;
   RetainedLog retained;
-  if (writes.retained_bytes && first < position.memory_first)
-    retained = {position.memory_first, *writes.retained_bytes};
+  if (first < position.memory_first) retained = {position.memory_first, writes.retained_bytes};
   if (std::exchange(position.recorded, retained) == retained) return;
   if (retained.end == 0)
     batch.remove(shard_log_table, log_key(id, retained_log_key));

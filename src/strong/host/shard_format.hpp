@@ -68,7 +68,7 @@ struct AppliedState {
   ControlState control{};
   RowSlot slot = 0;
   /// Rows of the slot may be missing or outdated, because a table block was lost. Nothing may be
-  /// served from it. Needs Feature::shard_repair.
+  /// served from it.
   bool incomplete = false;
 };
 

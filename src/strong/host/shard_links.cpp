@@ -141,7 +141,7 @@ void ShardLinks::flush(Link& link) {
 
 Message ShardLinks::encode(PacketBundle bundle) const {
   bundle.declines = host_.declines;
-  bundle.full = host_.reports_full;
+  bundle.full = host_.is_full();
   return to_message(bundle);
 }
 

@@ -35,15 +35,15 @@ struct SpaceAdvice {
 struct ShardPacket {
   ShardId id{};
   raft::Packet packet{};
-  SpaceAdvice advice{};         ///< Needs feature level 3 unless it is empty.
-  RetentionAdvice retention{};  ///< Needs feature level 5 unless it is empty.
-  bool incomplete = false;      ///< AppliedState::incomplete of the sender.
+  SpaceAdvice advice{};
+  RetentionAdvice retention{};
+  bool incomplete = false;  ///< AppliedState::incomplete of the sender.
 };
 
 struct PacketBundle {
   bool declines = false;  ///< The sender should not be made a leader.
   std::vector<ShardPacket> packets{};
-  bool full = false;  ///< It declines because its disk is full. Needs feature level 3.
+  bool full = false;  ///< It declines because its disk is full.
 };
 
 struct ShardCall {
@@ -61,13 +61,13 @@ struct StreamChunk {
   std::optional<AppliedState> end{};  ///< In the last chunk: what the rows amount to.
 };
 
-/// Needs feature level 5. The reply is a LogExtent; an append after index 0 only asks for that.
+/// The reply is a LogExtent; an append after index 0 only asks for that.
 struct MissedEntries {
   ShardId id{};
   raft::Packet append{};
 };
 
-/// Needs Feature::shard_repair. The reply is the row as that replica has it, which may be outdated.
+/// The reply is the row as that replica has it, which may be outdated.
 struct RowRequest {
   ShardId id{};
   std::string key{};
@@ -100,7 +100,7 @@ struct ReplicaSurvey {
   raft::Configuration configuration{};
   std::optional<std::uint64_t> bytes{};
   std::uint64_t prepared = 0;
-  // These two are the leader's, and need Feature::shard_growth.
+  // These two are the leader's.
   SplitStage split = SplitStage::none;
   std::optional<std::uint64_t> client_bytes{};
 };

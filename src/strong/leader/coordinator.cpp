@@ -119,8 +119,7 @@ void Coordinator::read_home(const UniqueId& id) {
             term_.remover.check_overdue(attempt.call, attempt.plan.shards[0].reads, seen->read))
       return fail(take(id), *failure);
     attempt.seen = seen->ticket;
-    attempt.gathering = Gathering(attempt.plan.shards.size(),
-                                  supports(term_.host.feature_level(), Feature::parallel_rounds));
+    attempt.gathering = Gathering(attempt.plan.shards.size(), true);
     gather(id, std::move(seen->read));
   });
 }
@@ -206,7 +205,7 @@ void Coordinator::check_leases(const UniqueId& id) {
 }
 
 std::vector<Revision> Coordinator::leases_of(const Attempt& attempt) const {
-  if (attempt.done || !term_.journal.extended()) return {};
+  if (attempt.done) return {};
   return leases_named_by(attempt.plan, attempt.reads);
 }
 
@@ -304,7 +303,7 @@ void Coordinator::decide(Attempt attempt) {
                                 term_.host.is_over_quota(),
                                 limits_of(bucket),
                                 &term_.layout,
-                                unchecked_policy(attempt.request.txn, term_.host.feature_level()),
+                                attempt.request.txn.restores,
                                 &attempt.tested};
   Evaluation evaluation;
   ShardResponse response;

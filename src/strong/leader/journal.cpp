@@ -59,16 +59,13 @@ RowChanges Journal::next_marker(std::uint32_t child, std::uint32_t depth) {
 }
 
 void Journal::observe_time() {
-  if (!extended()) return;
   wall_ = host_.wall();
   if (clock_.observe(host_.now(), host_.served(), wall_)) anchor_moved_ = true;
 }
 
 void Journal::follow_properties() {
   const cluster::BucketProperties& bucket = host_.properties();
-  if (change_log_.follows(bucket) || host_.epoch() < state_.log.epoch ||
-      !supports(host_.feature_level(), Feature::history))
-    return;
+  if (change_log_.follows(bucket) || host_.epoch() < state_.log.epoch) return;
   change_log_.follow(bucket, host_.epoch(), host_.wall());
   write(RowChanges());
 }
@@ -94,8 +91,7 @@ void Journal::trim(const Trim& trim) {
 }
 
 void Journal::watch() {
-  // Below level 3 the property cannot change, so every leader knows it.
-  if (state_.watched || (!extended() && host_.properties().watch)) return;
+  if (state_.watched) return;
   state_.watched = true;
   write(RowChanges());
   follow_properties();
@@ -151,13 +147,13 @@ Ticket Journal::write(RowChanges changes) {
 Ticket Journal::write(Part part, const OldRows& old, RowChanges changes) {
   stamp_state();
   check(part.revision <= state_.revision);
-  if (part.stamp == 0 && change_log_.is_stamped()) {
+  const bool watched = state_.watched || state_.log.horizon != 0 || host_.properties().watch;
+  // The bucket may have become watched since the last follow_properties().
+  if (part.stamp == 0 && (watched || change_log_.is_stamped())) {
     part.stamp = change_log_.tick(wall_);
     part.home = host_.facts().shard;
   }
-  const bool watched = state_.watched || state_.log.horizon != 0 || host_.properties().watch;
-  const CommitTerms terms{watched && part.stamp == 0, clock_.anchored(),
-                          state_.time + state_.anchor.downtime + clock_.lead(),
+  const CommitTerms terms{state_.time + state_.anchor.downtime + clock_.lead(),
                           limits().receipt_ms};
   changes.reserve(changes.size() + (watched ? 2 : 1) * part.writes.size() + part.rows.size() + 2);
   append_part(part, terms, state_, alarms_, changes);

@@ -1,7 +1,6 @@
 // The writes of one term that are not applied yet, and the counters that every write carries.
 #pragma once
 
-#include "base/feature.hpp"
 #include "strong/leader/effects.hpp"
 #include "strong/leader_memory.hpp"
 #include "strong/model/commit.hpp"
@@ -42,12 +41,6 @@ class Journal {
   void set_amender(std::function<void(RowChanges&)> amend) { amend_ = std::move(amend); }
   /// The rows that lead watches and streams to `child`. They must be in the next write.
   RowChanges next_marker(std::uint32_t child, std::uint32_t depth);
-
-  /// Whether the formats and calls of feature level 3 may be used.
-  bool extended() const {
-    return clock_.anchored() || supports(host_.feature_level(), Feature::strong_v2);
-  }
-  std::uint32_t feature_level() const { return host_.feature_level(); }
 
   /// Serving time.
   ShardTime time() const { return clock_.serving_time(host_.served()); }

@@ -1,6 +1,5 @@
 #include "strong/leader/key_reader.hpp"
 
-#include "base/feature.hpp"
 #include "kv/scan/record_fetcher.hpp"
 #include "strong/leader/head_rows.hpp"
 #include "strong/model/encoding.hpp"
@@ -93,8 +92,7 @@ struct ReadTerms {
       : time(journal.key_time() + journal.lead()),
         size_max(journal.limits().read_size),
         owned(ownership.filter()),
-        indexes(std::move(maintained)),
-        replaces_unreadable(supports(journal.feature_level(), Feature::shard_repair)) {
+        indexes(std::move(maintained)) {
     if (!indexes.empty()) layout = ownership.layout();
   }
 
@@ -103,7 +101,6 @@ struct ReadTerms {
   OwnerFilter owned;
   SharedIndexes indexes;
   KeyLayout layout;  // only if there are indexes
-  bool replaces_unreadable;
   bool all_applied = false;
 };
 
@@ -154,7 +151,7 @@ Result<SeenRows> read_through(const Overlay& pending, const Rows& rows, ReadMode
   if (terms.indexes.empty() && reads.claims.empty()) return seen;
   const IndexSource source{terms.layout, mode,
                            [&get](const std::string& key) { return get(key, {}); },
-                           terms.replaces_unreadable, terms.all_applied ? &rows : nullptr};
+                           terms.all_applied ? &rows : nullptr};
   if (const Status read = read_indexed(std::move(terms.indexes), reads, source, seen.read); !read)
     return read.error();
   return seen;

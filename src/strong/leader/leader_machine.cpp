@@ -37,12 +37,8 @@
 namespace ouro::strong {
 namespace {
 
-/// Below feature level 3, the time is logged this often while leases exist, and while anything else
-/// can expire, because a successor of release 0.2.0 resumes from the logged time.
-constexpr ShardTime lease_stamp_interval_ms = 200;
-constexpr ShardTime idle_stamp_interval_ms = 4950;
-/// From then on a successor adds what it has seen pass since, so the logged time counts only after
-/// a crash of the replicas.
+/// How often an idle leader logs its time. A successor adds what it has seen pass since, so the
+/// logged time counts only after a crash of the replicas.
 constexpr ShardTime stamp_interval_min_ms = 1000;
 constexpr ShardTime stamp_interval_max_ms = 60'000;
 constexpr Duration load_retry_interval = std::chrono::seconds(1);
@@ -243,8 +239,6 @@ class LeaderMachine final : public ShardMachine {
   }
 
   ShardTime stamp_interval() const {
-    if (!term_.journal.extended())
-      return term_.leases.any_live() ? lease_stamp_interval_ms : idle_stamp_interval_ms;
     const ShardTime stamp = term_.journal.logged_time();
     // A crash then costs at most half of a lease's remaining time, and half of a term's progress.
     const ShardTime remaining = std::max(term_.leases.next_deadline(), stamp) - stamp;
@@ -303,18 +297,16 @@ class LeaderMachine final : public ShardMachine {
     leases_.expire();
     const ShardTime key_time = term_.journal.key_time();
     sweeper_.expire(key_time);
-    if (term_.journal.extended()) call.arrived = key_time + term_.journal.doubt();
+    call.arrived = key_time + term_.journal.doubt();
     std::visit([this, call](auto& each) { handle(call, each); }, request);
   }
 
   void handle(CallHandle call, TxnCall& request) {
     if (auto failure = check_txn(request.txn, term_.journal.limits()))
       return term_.calls.respond(call, *failure);
-    const bool reads_existence = supports(term_.host.feature_level(), Feature::range_existence);
-    TxnPlan plan = plan_txn(request.txn, caller_layout_, reads_existence);
+    TxnPlan plan = plan_txn(request.txn, caller_layout_);
     plan_additions(request.additions, caller_layout_, plan);
-    if (!request.txn.idempotency_key.empty() &&
-        supports(term_.host.feature_level(), Feature::receipt_tokens))
+    if (!request.txn.idempotency_key.empty())
       plan.receipt_tag = receipt_tag(lowest_token_of(request.txn, caller_layout_));
     plan.tables = std::move(request.tables);
     if (plan.shards[0].shard != term_.shard())

@@ -71,8 +71,7 @@ void LeaseServer::lease(CallHandle call, const LeaseCall& request) {
   if (!term_.leases.records().contains(request.lease))
     return term_.calls.respond_written(call, ticket, Acknowledged());
   term_.calls.depends_on(call, ticket);
-  if (term_.journal.extended())
-    call.deadline = std::min(call.deadline, term_.host.now() + revocation_wait);
+  call.deadline = std::min(call.deadline, term_.host.now() + revocation_wait);
   revokers_.emplace(request.lease, call);
   collector_.collect();
 }
@@ -172,18 +171,12 @@ void LeaseServer::tick(Instant now) {
 }
 
 // The term may end before their keys are collected, which would make their outcome unknown.
-void LeaseServer::hand_over() {
-  if (term_.journal.extended()) respond_to_revokers(Instant::max());
-}
+void LeaseServer::hand_over() { respond_to_revokers(Instant::max()); }
 
 void LeaseServer::respond_to_revokers(Instant due) {
   std::erase_if(revokers_, [&](const auto& revoker) {
     if (revoker.second.deadline > due) return false;
-    if (term_.journal.extended())
-      term_.calls.respond_written(revoker.second, term_.journal.last(), Acknowledged());
-    else
-      term_.calls.respond(revoker.second, Failure{FailureCode::timeout,
-                                                  "the lease's keys are not deleted yet", true});
+    term_.calls.respond_written(revoker.second, term_.journal.last(), Acknowledged());
     return true;
   });
 }

@@ -162,7 +162,7 @@ Steps<Outcome<Page>> fetch_page_values(const Rows& rows, const PageCall& request
   for (const std::string& key : request.keys) values.add(row_key(RowKind::key, key), {});
   for (const std::string& key : request.keys) {
     if (values.between_groups() && timer.step_is_over()) {
-      if (request.items_max == partial_fetch && !page.items.empty() && timer.is_late()) break;
+      if (!page.items.empty() && timer.is_late()) break;
       co_await end_of_step;
     }
     const Result<SharedBytes> stored = next_whole_row(values);

@@ -158,8 +158,7 @@ void PageServer::scanned(const SharedReading& reading, Outcome<Page> page) {
     return ++reading->conflicts < unheld_conflicts_max ? await_writers(reading)
                                                        : hold_range(reading);
   }
-  if (reading->view.source.ended || !term_.journal.extended())
-    return respond(*reading, std::move(*page));
+  if (reading->view.source.ended) return respond(*reading, std::move(*page));
   check_leases(reading, std::move(*page));
 }
 

@@ -56,9 +56,7 @@ void ReadCoordinator::cut(CallHandle call, CutCall request, const KeyLayout& lay
 
 void ReadCoordinator::start(const Shared& reading) {
   // The range of a cut is rarely free.
-  const bool parallel =
-      !reading->range && supports(term_.host.feature_level(), Feature::parallel_rounds);
-  reading->gathering = Gathering(reading->plan.shards.size(), parallel);
+  reading->gathering = Gathering(reading->plan.shards.size(), !reading->range);
   hold_round(reading);
 }
 
@@ -131,8 +129,7 @@ void ReadCoordinator::retry(const Shared& reading) {
 
 void ReadCoordinator::ask_for_leases(const Shared& reading) {
   const EndedCall request{leases_named_by(reading->plan, reading->reads), reading->range};
-  if (!term_.journal.extended() || (request.leases.empty() && !request.range))
-    return release_all(reading);
+  if (request.leases.empty() && !request.range) return release_all(reading);
   // If this very term holds shard 0, the release of that hold confirms what it knows.
   const UniqueId& first = reading->held[0].hold;
   const TermFacts& facts = term_.host.facts();

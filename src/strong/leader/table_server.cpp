@@ -26,7 +26,7 @@ void TableServer::start(TablesRow stored, bool recovered) {
   const LogState& log = term_.journal.change_log().state();
   RowChanges changes = switch_streams(log.reset_position == 0 ? log.born : 0);
   if (!changes.empty()) term_.journal.write(std::move(changes));
-  if (!recovered || !supports(term_.host.feature_level(), Feature::table_streams)) return;
+  if (!recovered) return;
   // Positions may be issued again, so the streams must end before the first write.
   settled_ = term_.host.epoch();
   follow_metadata();

@@ -21,37 +21,15 @@ constexpr unsigned overloaded_attempts_max = 21;
 /// About two seconds of attempts, in which a leader repairs a corrupt value or gives way.
 constexpr unsigned unreadable_attempts_max = 14;
 
-/// Whether an entry that earlier releases accept has room for a second copy of the values. Without
-/// it, a watch that asks for values finds them gone, as after a full disk.
-bool fits_entry(const ValueRow& values, const RowChanges& changes, std::size_t other_size) {
-  std::size_t size = other_size;
-  for (const EventValue& value : values.values) size += value.bytes.size();
-  for (const RowChange& change : changes)
-    size += change.key.size() + (change.value ? change.value->size() : 0);
-  return size <= txn_logged_size_max;
-}
-
-void append_events(const EventRow& events, const ValueRow& values, StateRow& state, Alarms& alarms,
-                   RowChanges& changes) {
-  changes.push_back(put_row(row_key(RowKind::events, ++state.position), events));
-  if (values.values.empty()) return;
-  std::string bytes = to_bytes(values);
-  state.value_bytes += bytes.size();
-  changes.push_back({row_key(RowKind::values, state.position), SharedBytes(std::move(bytes))});
-  alarms.values = std::min(alarms.values, state.time + event_retention_ms);
-}
-
 }  // namespace
 
-void append_part(Part& part, const CommitTerms& terms, StateRow& state, Alarms& alarms,
+void append_part(Part& part, const CommitTerms& terms, const StateRow& state, Alarms& alarms,
                  RowChanges& changes) {
   const auto expire_at = [&](RowKind index, ShardTime time, const std::string& key) {
     changes.push_back({row_key(index, time, key), SharedBytes()});
     ShardTime& alarm = index == RowKind::expiry ? alarms.expiry : alarms.receipts;
     alarm = std::min(alarm, time);
   };
-  EventRow events{state.time};
-  ValueRow values{state.time};
   for (KeyWrite& write : part.writes) {
     KeyRow& row = write.row;
     if (write.ttl_ms != 0) row.expires = terms.ttl_start + write.ttl_ms + 1;
@@ -67,23 +45,14 @@ void append_part(Part& part, const CommitTerms& terms, StateRow& state, Alarms& 
       if (row.expires != 0) expire_at(RowKind::expiry, row.expires, key);
     }
     changes.push_back(row.etag == 0 ? delete_row(std::move(key)) : put_row(std::move(key), row));
-    if (!terms.unstamped_events) continue;
-    events.events.push_back({std::move(write.key), row.etag});
-    if (terms.extended && row.etag != 0)
-      values.values.push_back({std::move(row.content_type), std::move(row.value)});
   }
-  if (!values.values.empty() &&
-      !fits_entry(values, changes, part.receipt.size() + index_entry_size(part)))
-    values.values.clear();
   for (RowChange& row : part.rows) {
     alarms.notes = alarms.notes || row.key.starts_with(static_cast<char>(RowKind::note));
     changes.push_back(std::move(row));
   }
-  if (!events.events.empty()) append_events(events, values, state, alarms, changes);
   if (!part.receipt_id.empty()) {
     std::string key = row_key(RowKind::receipt, part.receipt_id);
-    expire_at(terms.extended ? RowKind::retention : RowKind::expiry, state.time + terms.receipt_ms,
-              key);
+    expire_at(RowKind::retention, state.time + terms.receipt_ms, key);
     changes.back().value = part.receipt.part(0, receipt_tag_in(part.receipt.view()).size());
     changes.push_back({std::move(key), std::move(part.receipt)});
   }

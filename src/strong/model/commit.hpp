@@ -19,16 +19,13 @@ struct Alarms {
 };
 
 struct CommitTerms {
-  bool unstamped_events = false;  ///< The bucket is watched below Feature::history.
-  bool extended = false;          ///< The cluster is at feature level 3.
-  ShardTime ttl_start = 0;        ///< Key time.
+  ShardTime ttl_start = 0;  ///< Key time.
   ShardTime receipt_ms = receipt_retention_ms;
 };
 
 /// Appends the key, receipt and expiry rows of `part` to `changes`, as of `state.time`, and lowers
-/// the alarms. With `unstamped_events` it also appends those and advances `state.position`;
-/// otherwise it leaves `part.writes` as they are stored.
-void append_part(Part& part, const CommitTerms& terms, StateRow& state, Alarms& alarms,
+/// the alarms. It leaves `part.writes` as they are stored.
+void append_part(Part& part, const CommitTerms& terms, const StateRow& state, Alarms& alarms,
                  RowChanges& changes);
 
 /// Whether home tells a participant to abort its prepare. `decision` is null if the attempt has

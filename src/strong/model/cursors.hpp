@@ -21,7 +21,7 @@ struct Cursor {
   std::vector<UniqueId> pins{};  ///< Of the cut that is being listed.
   std::vector<FeedPosition> positions{};
   Splits splits{};  ///< Of the layout whose shards the vectors refer to.
-  // Of a watch, from Feature::history on:
+  // Of a watch:
   bool copying = false;    ///< The keys from `next` on are still to be listed, without a cut.
   WallTime pinned_at = 0;  ///< When the cut was taken.
   Stamp from = 0;          ///< Changes with lower stamps are skipped.

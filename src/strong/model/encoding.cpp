@@ -31,7 +31,7 @@ unsigned format_of_row(std::string_view bytes) {
   return format;
 }
 
-/// Uses the lowest format that can represent the value, so that earlier releases can read it.
+/// Uses the lowest format that can represent the value.
 template <class T>
 std::string encode_lowest_format(const T& value, const FormatMarks& marks, std::string out) {
   unsigned format = 1;

@@ -486,7 +486,7 @@ class TxnRun {
     check(environment_.layout != nullptr);
     Outcome<Additions> needs =
         add_index_changes({plan_, reads_, environment_.ended}, *environment_.layout,
-                          {branch, environment_.unchecked}, evaluation.parts);
+                          {branch, environment_.restores}, evaluation.parts);
     std::size_t size = returned_size_;
     for (const Part& part : evaluation.parts) {
       size += index_entry_size(part);

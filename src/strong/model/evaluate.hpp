@@ -31,8 +31,8 @@ struct Environment {
   EndedLeases ended{};
   bool over_quota = false;  ///< A transaction must not add more bytes than it removes.
   TxnLimits limits{};
-  const KeyLayout* layout = nullptr;  ///< Required if a ShardRead has indexes.
-  Unchecked unchecked = Unchecked::accept;
+  const KeyLayout* layout = nullptr;         ///< Required if a ShardRead has indexes.
+  bool restores = false;                     ///< Txn::restores.
   const TestedConditions* tested = nullptr;  ///< These are not tested again.
 };
 

@@ -1,6 +1,5 @@
 // The members of every encoded type, in the order of their bytes. Rows and receipts are on disk, so
-// a new member goes into `added`, and may differ from its default from feature level 3 on only.
-// Those of stamped_format may do so from Feature::history on.
+// a new member is encoded only if it differs from its default, which needs a new feature level.
 #pragma once
 
 #include "strong/model/cursors.hpp"
@@ -28,8 +27,8 @@ constexpr bool is_known(RangeDetail detail) { return detail <= RangeDetail::exis
 constexpr bool is_known(PageStep step) { return step <= PageStep::fetch; }
 constexpr bool is_known(LeaseCall::Action action) { return action <= LeaseCall::Action::revoke; }
 
-/// An enumerator whose bit 6 says that members of a later feature follow the others.
-/// Earlier releases reject that bit. The encoder sets it if `present`. Returns whether it is set.
+/// An enumerator whose bit 6 says that optional members follow the others. The encoder sets it if
+/// `present`. Returns whether it is set.
 template <class Enum>
 bool flagged_enumerator(auto& io, Enum& value, bool present) {
   constexpr unsigned flag = 0x40;

@@ -33,7 +33,7 @@ struct TxnCall {
   WallTime wall = 0;  ///< For Value::modified.
   Additions additions{};
   TableIds tables{};
-  bool under_lock = false;  ///< Target::restoring, from Feature::shard_restore_locks on.
+  bool under_lock = false;  ///< Target::restoring.
 };
 
 /// Logs the holds of an attempt. Response: ShardRead.
@@ -101,12 +101,11 @@ struct PageCall {
   bool reverse = false;           ///< From the last key of the range to its first.
   std::optional<IndexRange> index{};
   TableIds tables{};
-  // The rest needs Feature::page_outlines.
   PageStep step = PageStep::whole;
   bool brief = false;  ///< `pin` is a PageOutline::snapshot, and not of a cut.
   std::vector<std::string> keys{};
   std::vector<std::string> attributes{};  ///< As in IndexScan.
-  bool ignores_locks = false;  ///< Target::restoring, from Feature::shard_restore_locks on.
+  bool ignores_locks = false;             ///< Target::restoring.
 };
 
 /// Waits for events. Without `after`, it returns the current position. Response: Events.
@@ -115,7 +114,6 @@ struct PollCall {
   std::string prefix{};
   std::uint32_t wait_ms = 0;
   bool values = false;
-  // The rest needs Feature::history.
   bool old = false;
   /// Makes an idle leader tick once a second, and ends the wait once Events::resolved exceeds it.
   std::optional<Stamp> resolve{};
@@ -124,7 +122,7 @@ struct PollCall {
   Stamp since = 0;
 };
 
-/// Needs Feature::history. Response: ShardHistory.
+/// Response: ShardHistory.
 struct HistoryCall {};
 
 /// Response: Lease.

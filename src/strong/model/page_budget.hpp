@@ -12,7 +12,7 @@ namespace ouro::strong {
 
 /// An outline contains the values up to this size, which are not worth a second round.
 constexpr std::size_t outlined_value_size_max = 256;
-/// The PageCall::items_max of a fetch that may end early. Release 0.6.0 sends 0 or 2.
+/// The PageCall::items_max of a fetch. Release 0.8.0 ends a late fetch early only for this value.
 constexpr std::uint32_t partial_fetch = 1;
 
 /// Whether the call is an IndexScan without IndexScan::values.

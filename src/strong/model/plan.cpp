@@ -113,10 +113,10 @@ struct RangeUse {
   RangeDetail detail = RangeDetail::keys;
 };
 
-std::vector<RangeUse> ranges_of(const Txn& txn, bool reads_existence = false) {
+std::vector<RangeUse> ranges_of(const Txn& txn) {
   std::vector<RangeUse> uses;
   for (const Compare& compare : txn.compare) {
-    const bool probes = reads_existence && compare.target == Compare::Target::exists;
+    const bool probes = compare.target == Compare::Target::exists;
     if (compare.range)
       uses.push_back({&*compare.range, false, probes ? RangeDetail::existence : RangeDetail::keys});
   }
@@ -181,7 +181,7 @@ std::string receipt_id_of(const TxnPlan& plan, std::string_view idempotency_key)
 }
 
 /// The plan without a receipt.
-TxnPlan divide_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence) {
+TxnPlan divide_txn(const Txn& txn, const KeyLayout& layout) {
   std::vector<NamedKey> keys;
   keys.reserve(txn.compare.size() + txn.then.size() + txn.otherwise.size());
   for (const Compare& compare : txn.compare) {
@@ -205,7 +205,7 @@ TxnPlan divide_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence
   if (is_single_operation && !keys.empty() && !keys.front().exclusive)
     keys.front().slice = txn.slice;
   TxnPlan plan = plan_keys(std::move(keys), traits_of(txn), layout);
-  for (const RangeUse& use : ranges_of(txn, reads_existence)) plan_range(use, layout, plan);
+  for (const RangeUse& use : ranges_of(txn)) plan_range(use, layout, plan);
   return plan;
 }
 
@@ -228,41 +228,6 @@ std::optional<Failure> check_lock_name(std::string_view name) {
     return std::nullopt;
   return Failure{FailureCode::invalid_argument,
                  "a lock name must have 1 to 255 letters, digits, '.', '_', '-', '/' or ':'"};
-}
-
-std::string_view extension_of_lock(std::string_view name) {
-  return name.find_first_of("/:") == std::string_view::npos ? "" : "a lock name with '/' or ':'";
-}
-
-std::string_view extension_of(const Txn& txn) {
-  if (!ranges_of(txn).empty()) return "a range in a transaction";
-  for (const std::vector<Operation>* branch : {&txn.then, &txn.otherwise}) {
-    for (const Operation& operation : *branch) {
-      if (operation.keep_ttl) return "keeping a key's TTL";
-      if (operation.ttl_seconds && operation.kind != Operation::Kind::put)
-        return "a TTL on an add or an append";
-    }
-  }
-  return txn.fence ? extension_of_lock(txn.fence->lock) : "";
-}
-
-std::string_view document_use_of(const Txn& txn) {
-  for (const Compare& compare : txn.compare)
-    if (!compare.field.empty()) return "a compare of a field";
-  for (const std::vector<Operation>* branch : {&txn.then, &txn.otherwise}) {
-    for (const Operation& operation : *branch) {
-      if (operation.kind == Operation::Kind::patch) return "a patch in a strong bucket";
-      if (!operation.field.empty()) return "an add to a field";
-    }
-  }
-  return "";
-}
-
-std::string_view decimal_use_of(const Txn& txn) {
-  const auto uses = [](const auto& items) {
-    return std::ranges::any_of(items, [](const auto& item) { return is_decimal(item); });
-  };
-  return uses(txn.compare) || uses(txn.then) || uses(txn.otherwise) ? "a decimal number" : "";
 }
 
 std::optional<Failure> check_txn(const Txn& txn, const TxnLimits& limits) {
@@ -315,17 +280,16 @@ ring::Token lowest_token_of(const Txn& txn, const KeyLayout& layout) {
   return lowest;
 }
 
-TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence) {
-  TxnPlan plan = divide_txn(txn, layout, reads_existence);
+TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout) {
+  TxnPlan plan = divide_txn(txn, layout);
   if (plan.traits.writes && !txn.idempotency_key.empty()) {
     // Not at home: a request with the same keys but without a fence must find the same receipt.
     const ReadSet& home = plan.shards[0].reads;
     ShardPlan& lowest = plan.shards[home.keys.empty() && home.ranges.empty() ? 1 : 0];
     // The id depends on how the keys are divided, and must outlast a split.
-    lowest.reads.receipt =
-        layout.splits.empty()
-            ? receipt_id_of(plan, txn.idempotency_key)
-            : receipt_id_of(divide_txn(txn, layout.with({}), false), txn.idempotency_key);
+    lowest.reads.receipt = layout.splits.empty() ? receipt_id_of(plan, txn.idempotency_key)
+                                                 : receipt_id_of(divide_txn(txn, layout.with({})),
+                                                                 txn.idempotency_key);
   }
   return plan;
 }

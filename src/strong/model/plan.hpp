@@ -18,14 +18,6 @@ constexpr std::size_t strong_key_size_max = 4 * 1024;
 
 std::optional<Failure> check_lock_name(std::string_view name);
 
-/// What a valid request uses that needs feature level 3, for a message; empty if nothing.
-std::string_view extension_of(const Txn& txn);
-std::string_view extension_of_lock(std::string_view name);
-/// The same for Feature::strong_documents.
-std::string_view document_use_of(const Txn& txn);
-/// The same for Feature::decimals.
-std::string_view decimal_use_of(const Txn& txn);
-
 /// Checks all that does not depend on the bucket's contents.
 std::optional<Failure> check_txn(const Txn& txn, const TxnLimits& limits = {});
 
@@ -61,8 +53,8 @@ struct TxnPlan {
 /// What the plan reads in `shard`, which is added if it is missing.
 ReadSet& reads_in(TxnPlan& plan, std::uint32_t shard, const KeyLayout& layout);
 
-/// Requires a valid transaction. `reads_existence`: the shards know RangeDetail::existence.
-TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout, bool reads_existence = false);
+/// Requires a valid transaction.
+TxnPlan plan_txn(const Txn& txn, const KeyLayout& layout);
 
 /// The plan of a transaction over `keys`, which may repeat.
 TxnPlan plan_keys(std::vector<NamedKey> keys, TxnTraits traits, const KeyLayout& layout);

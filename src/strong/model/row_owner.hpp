@@ -26,8 +26,7 @@ std::optional<ring::Token> token_of_row(const KeyLayout& layout, std::string_vie
                                         std::string_view value = {});
 
 /// Begins the values of a receipt and of its retention row, so that both go with `token`. Their
-/// keys have no room for it, because a retry must also find a receipt from before
-/// Feature::receipt_tokens.
+/// keys have no room for it, because a retry must also find a stored receipt without a tag.
 std::string receipt_tag(ring::Token token);
 /// The tag that such a value begins with; empty if it has none.
 std::string_view receipt_tag_in(std::string_view value);

@@ -56,7 +56,7 @@ enum class RowKind : char {
   stream_index = 's',  ///< Stream id, position: that EventRow has records of the stream. Empty.
   tables = 't',        ///< TablesRow.
   claim = 'u',      ///< Index id, hash of a unique value, token: the key that may have the value.
-  values = 'v',     ///< Position: ValueRow. Written below Feature::history.
+  values = 'v',     ///< Position: ValueRow. Only read and deleted.
   queue = 'w',      ///< Era, term, serial, piece: QueueRow.
   expiry = 'x',     ///< Key time, the key of the key row or receipt that expires then. Empty.
   retention = 'y',  ///< Serving time, the key of the receipt that expires then: its tag.
@@ -95,7 +95,7 @@ struct UniqueId {
   auto operator<=>(const UniqueId&) const = default;
 };
 
-/// Relates a shard's key time to the clocks outside it. All 0 below feature level 3.
+/// Relates a shard's key time to the clocks outside it. All 0 in a row of format 1.
 struct TimeAnchor {
   ShardTime downtime = 0;        ///< Key time minus serving time.
   std::int64_t wall_origin = 0;  ///< The wall time, in milliseconds, at which key time was 0.
@@ -190,7 +190,7 @@ enum class RangeDetail : std::uint8_t {
   keys,
   values,
   /// Only enough keys to show that one exists: the first of each lease, which may have ended, up to
-  /// the first without a lease. From feature level 4.
+  /// the first without a lease.
   existence,
 };
 
@@ -302,6 +302,7 @@ struct EventRow {
 };
 
 /// The values of the EventRow at the same position, one for each event that is not a delete.
+/// Only an EventRow without a stamp has one.
 struct ValueRow {
   ShardTime time = 0;
   std::vector<EventValue> values{};

@@ -23,8 +23,8 @@ class ShardClock {
   /// Continues the times of another shard, in a term that has `served` already.
   void inherit(const StateRow& parent, const TermFacts& facts, Instant now, Duration served);
 
-  /// Takes in the wall time. Until the first call for a shard, key time equals serving time, as in
-  /// release 0.2.0. Returns whether the next write should not wait, because the anchor has changed.
+  /// Takes in the wall time. Until the first call for a shard, key time equals serving time.
+  /// Returns whether the next write should not wait, because the anchor has changed.
   bool observe(Instant now, Duration served, WallReading wall);
   /// Whether observe() was ever called for this shard, in any term.
   bool anchored() const { return anchor_.wall_origin != 0; }

@@ -1,6 +1,5 @@
 #include "strong/routing/shard_admin.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/fan_out.hpp"
 
 #include <algorithm>
@@ -96,12 +95,11 @@ Task<ShardAdmin::Replies> ShardAdmin::ask_all(std::set<NodeId> nodes, Message re
 Task<Result<bool>> ShardAdmin::pass_barrier(EpochBarrier barrier, Instant deadline) {
   const std::shared_ptr<const cluster::State> state = administration_.state();
   const ShardEndpoint::Parts& parts = endpoint_.parts();
-  const bool needs_all = !supports(state->feature_level, Feature::region_autonomy);
   std::set<NodeId> members;
   bool all = true;
   for (const auto& [node, member] : state->members) {
     if (member.lost) continue;
-    if (needs_all || node == parts.self || parts.loop.peers().reachable(node))
+    if (node == parts.self || parts.loop.peers().reachable(node))
       members.insert(node);
     else
       all = false;
@@ -112,8 +110,7 @@ Task<Result<bool>> ShardAdmin::pass_barrier(EpochBarrier barrier, Instant deadli
     if (reply != replies.end() && reply->second.result) continue;
     const std::string why =
         reply == replies.end() ? "it does not respond" : reply->second.result.error().message;
-    co_return Error{ErrorCode::busy, std::string("creating a strong bucket needs every ") +
-                                         (needs_all ? "member, and " : "reachable member, and ") +
+    co_return Error{ErrorCode::busy, "creating a strong bucket needs every reachable member, and " +
                                          cluster::title(*state, node) + " is not ready (" + why +
                                          "): try again"};
   }
@@ -161,8 +158,6 @@ Task<Status> ShardAdmin::create(AdminRequest request, cluster::BucketProperties 
     // A request that breaks a rule says so, whatever the bucket holds.
     cluster::State trial = *administration_.state();
     const cluster::Command command{step, {}};
-    const Status level = cluster::check_level(command, trial.feature_level);
-    if (!level) co_return level;
     if (const auto tried = cluster::apply(trial, command); !tried) co_return tried.error();
   }
   const Result<bool> empty = co_await check_empty(request.bucket, has_keys);

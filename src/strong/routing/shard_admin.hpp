@@ -32,7 +32,7 @@ class ShardAdmin final : public Admin {
 
   Task<Result<Epoch>> propose(const AdminRequest& request, cluster::CommandBody command);
   Task<Replies> ask_all(std::set<NodeId> nodes, Message request, Instant deadline);
-  /// Whether every member has passed it. From feature level 4, unreachable ones are left out.
+  /// Whether every member has passed it. Unreachable ones are left out.
   Task<Result<bool>> pass_barrier(EpochBarrier barrier, Instant deadline);
   Task<Census> take_census(const cluster::StrongBucket& bucket, Instant deadline);
   Task<Census> survey_nodes(std::set<NodeId> nodes, Era bucket, Instant deadline);

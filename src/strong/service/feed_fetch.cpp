@@ -34,14 +34,13 @@ Task<Outcome<void>> fetch_page(Subscription& subscription, FeedFetch& fetch, Ins
     const Outcome<void> taken =
         co_await take_cut(client, subscription.route(), list, cursor, deadline);
     if (!taken) co_return taken;
-    if (fetch.may_unpin) cursor.pinned_at = now;
+    cursor.pinned_at = now;
   }
   const WallTime age = std::max(now, cursor.pinned_at) - std::min(now, cursor.pinned_at);
-  if (fetch.may_unpin && !cursor.copying && age >= pinned_copy_time_max)
-    unpin_copy(subscription, list, cursor);
+  if (!cursor.copying && age >= pinned_copy_time_max) unpin_copy(subscription, list, cursor);
   Cursor advanced = cursor;
   Outcome<Page> page = co_await read_page(client, subscription.route(), list, advanced, deadline);
-  if (!page && page.error().code == FailureCode::cursor_too_old && fetch.may_unpin) {
+  if (!page && page.error().code == FailureCode::cursor_too_old) {
     unpin_copy(subscription, list, cursor);
     advanced = cursor;
     page = co_await read_page(client, subscription.route(), list, advanced, deadline);

@@ -25,11 +25,10 @@ struct FeedFetch {
 
   std::string prefix{};
   /// If there are none, the page at `cursor` is read. If its copy has not begun, a cut is taken
-  /// first.
+  /// first. If that is lost or old, `cursor` goes on without it.
   std::vector<Gap> gaps{};
   Cursor cursor{};
   Timer* waiter = nullptr;  ///< Woken at the end. Null once the feed is gone.
-  bool may_unpin = false;   ///< If the cut is lost or old, `cursor` goes on without it.
   bool resolves = false;    ///< The feed reports resolved stamps.
 
   bool done = false;

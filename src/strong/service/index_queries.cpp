@@ -23,8 +23,6 @@ constexpr std::size_t aggregated_items_max = 8192;
 
 std::optional<Failure> check_index_read(const BucketRoute& route, const Target& target,
                                         const List& keys) {
-  if (auto failure = route.check_level("an index of a strong bucket", Feature::strong_indexes))
-    return failure;
   if (auto failure = check_list(keys)) return failure;
   return target.restoring ? std::nullopt : route.check_restore(TxnRange{keys.prefix});
 }
@@ -117,7 +115,7 @@ class QueryRun {
             .bytes_max = std::numeric_limits<std::uint32_t>::max(),
             .reverse = keys_.reverse,
             .index = range_,
-            .ignores_locks = route_.ignores_locks()};
+            .ignores_locks = route_.restoring};
   }
   PageRead page_read() const {
     PageOrder order{

@@ -28,7 +28,6 @@ std::optional<Failure> check_list(const List& list) {
 
 void release_cut(ShardClient& client, const BucketRoute& route, const List& list,
                  const Cursor& cursor) {
-  if (!route.supports(Feature::strong_v2)) return;
   const std::vector<std::uint32_t> shards = route.layout.with(cursor.splits).shards_of(list.prefix);
   for (std::size_t at = 0; at < cursor.pins.size(); ++at)
     client.notify({route.address(shards[at]), encode_shard_request(UnpinCall{cursor.pins[at]}),
@@ -38,10 +37,6 @@ void release_cut(ShardClient& client, const BucketRoute& route, const List& list
 Task<Outcome<Listing>> list_keys(ShardClient& client, BucketRoute route, List list,
                                  Instant deadline) {
   if (auto failure = check_list(list)) co_return *failure;
-  if (list.reverse)
-    if (auto failure =
-            route.check_level("a reverse scan of a strong bucket", Feature::strong_documents))
-      co_return *failure;
   Cursor cursor{.first_era = route.first_era, .scope = list_scope(list)};
   if (!list.cursor.empty()) {
     Outcome<Cursor> parsed =
@@ -70,15 +65,13 @@ Task<Outcome<Listing>> list_keys(ShardClient& client, BucketRoute route, List li
 
 Task<Outcome<void>> take_cut(ShardClient& client, BucketRoute route, const List& list,
                              Cursor& cursor, Instant deadline) {
-  const bool watched = route.watched && route.supports(Feature::strong_v2);
-  const bool logged = list.durable && route.supports(Feature::logged_pins);
   std::vector<std::uint32_t> shards;
   ShardResponse response;
   do {
     shards = route.layout.shards_of(list.prefix);
     LeaderCall call{
         route.address(shards[0]),
-        route.encode(CutCall{range_of(list), shards, watched, logged, route.ignores_locks()}),
+        route.encode(CutCall{range_of(list), shards, route.watched, list.durable, route.restoring}),
         RetryState::Kind::read, deadline};
     response = co_await client.call(std::move(call));
   } while (has_moved(response) && client.refresh(route));

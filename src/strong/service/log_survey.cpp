@@ -114,8 +114,6 @@ Task<Outcome<std::map<std::uint32_t, ShardHistory>>> survey_history(ShardClient&
                                                                     Instant deadline) {
   const Outcome<BucketRoute> route = client.route(bucket);
   if (!route) co_return route.error();
-  if (auto failure = route->check_level("the history of a bucket", Feature::history))
-    co_return *failure;
   const ShardRequest request = HistoryCall();
   co_return co_await ask_current_shards<ShardHistory>(client, *route, "", request, deadline);
 }

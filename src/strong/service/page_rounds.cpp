@@ -38,14 +38,12 @@ Task<Outcome<MergedPage>> run_page_rounds(ShardClient& client, const BucketRoute
 
 Task<Outcome<MergedPage>> gather_page(ShardClient& client, BucketRoute route, PageRead read) {
   const bool has_cut = !read.cursor.pins.empty();
-  const bool supported = route.supports(Feature::page_outlines);
   if (has_cut) route.layout.splits = read.cursor.splits;
   read.order.pins = read.cursor.pins;
   read.order.call.tables = route.listed_tables;
-  read.order.call.ignores_locks = route.ignores_locks();
-  if (!supported) read.order.call.attributes.clear();
+  read.order.call.ignores_locks = route.restoring;
   for (unsigned lost = 0;;) {
-    const bool may_outline = supported && !read.order.aggregates && lost < lost_snapshots_max;
+    const bool may_outline = !read.order.aggregates && lost < lost_snapshots_max;
     Outcome<MergedPage> page = co_await run_page_rounds(client, route, read, may_outline);
     if (page || has_cut) co_return page;
     if (may_outline && page.error().code == FailureCode::cursor_too_old)

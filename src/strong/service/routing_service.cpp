@@ -4,7 +4,6 @@
 #include "runtime/semaphore.hpp"
 #include "strong/factory.hpp"
 #include "strong/model/encoding.hpp"
-#include "strong/model/index/where.hpp"
 #include "strong/service/index_queries.hpp"
 #include "strong/service/listing.hpp"
 #include "strong/service/log_survey.hpp"
@@ -55,14 +54,6 @@ class RoutingService final : public LoopService {
     if (auto failure = check_txn(txn, route ? route->limits : TxnLimits()))
       return failed<TxnResult>(std::move(*failure));
     if (!route) return failed<TxnResult>(route.error());
-    if (auto failure = route->check_level(where_use_of(txn), Feature::strong_indexes))
-      return failed<TxnResult>(std::move(*failure));
-    if (auto failure = route->check_level(decimal_use_of(txn), Feature::decimals))
-      return failed<TxnResult>(std::move(*failure));
-    if (auto failure = route->check_level(document_use_of(txn), Feature::strong_documents))
-      return failed<TxnResult>(std::move(*failure));
-    if (auto failure = route->check_level(extension_of(txn)))
-      return failed<TxnResult>(std::move(*failure));
     if (auto failure = route->check_restore(txn); failure && !target.restoring)
       return failed<TxnResult>(std::move(*failure));
     CallKind kind = txn.idempotency_key.empty() ? CallKind::write : CallKind::idempotent;
@@ -74,14 +65,10 @@ class RoutingService final : public LoopService {
     if (kind != CallKind::read && !target.direct && !target.restoring && interceptor_ != nullptr &&
         interceptor_->intercepts(target.bucket))
       return interceptor_->execute(std::move(target), std::move(txn));
-    txn.restores = (txn.restores || target.restoring) && route->supports(Feature::unchecked_keys);
+    txn.restores = txn.restores || target.restoring;
     ShardAddress home = route->address(home_of(txn, route->layout));
-    SharedBytes request =
-        route->encode(TxnCall{std::move(txn),
-                              client_.clock().wall(),
-                              {},
-                              std::move(target.tables),
-                              target.restoring && route->supports(Feature::shard_restore_locks)});
+    SharedBytes request = route->encode(TxnCall{
+        std::move(txn), client_.clock().wall(), {}, std::move(target.tables), target.restoring});
     return call<TxnResult>({.to = std::move(home),
                             .request = std::move(request),
                             .kind = kind,
@@ -113,7 +100,7 @@ class RoutingService final : public LoopService {
   }
 
   Task<Outcome<LockGrant>> acquire_lock(Target target, Acquire acquire) override {
-    if (auto failure = check_lock(target, acquire.name)) co_return *failure;
+    if (auto failure = check_lock_name(acquire.name)) co_return *failure;
     if (acquire.wait < Duration::zero() ||
         acquire.wait > std::chrono::seconds(lock_wait_seconds_max))
       co_return Failure{FailureCode::invalid_argument,
@@ -137,13 +124,13 @@ class RoutingService final : public LoopService {
   }
 
   Task<Outcome<void>> release_lock(Target target, Fence fence, Caller caller) override {
-    if (auto failure = check_lock(target, fence.lock)) return failed<void>(std::move(*failure));
+    if (auto failure = check_lock_name(fence.lock)) return failed<void>(std::move(*failure));
     return call_first<void>(target, UnlockCall{std::move(fence), std::move(caller)},
                             CallKind::write);
   }
 
   Task<Outcome<HeldLock>> show_lock(Target target, std::string name) override {
-    if (auto failure = check_lock(target, name)) co_return *failure;
+    if (auto failure = check_lock_name(name)) co_return *failure;
     const ShardRequest request = LocksCall{name, 1};
     Outcome<HeldLocks> held = co_await call_first<HeldLocks>(target, request, CallKind::read);
     if (!held) co_return held.error();
@@ -197,8 +184,6 @@ class RoutingService final : public LoopService {
   Task<Outcome<Reserved>> reserve(Target target, std::string prefix, Reserve request) override {
     const Outcome<BucketRoute> route = client_.route(target.bucket);
     if (!route) return failed<Reserved>(route.error());
-    if (auto failure = route->check_level("a reservation", Feature::reservations))
-      return failed<Reserved>(std::move(*failure));
     // One leader decides for the keys of all shards, which takes one call and keeps their order.
     return call<Reserved>({route->address(route->layout.shards_of(prefix).front()),
                            encode_shard_request(std::move(request)), CallKind::read,
@@ -229,12 +214,6 @@ class RoutingService final : public LoopService {
   Task<void> close() override { return client_.close(); }
 
  private:
-  std::optional<Failure> check_lock(const Target& target, std::string_view name) const {
-    if (auto failure = check_lock_name(name)) return failure;
-    const Outcome<BucketRoute> route = client_.route(target.bucket);
-    return route ? route->check_level(extension_of_lock(name)) : route.error();
-  }
-
   /// Polls a place in a lock's queue until it holds the lock, or until `until`.
   Task<Outcome<LockGrant>> await_lock(Target target, LockGrant grant, Instant until,
                                       std::stop_token stop) {

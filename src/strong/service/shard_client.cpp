@@ -1,6 +1,5 @@
 #include "strong/service/shard_client.hpp"
 
-#include "base/feature.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/inbox.hpp"
 #include "strong/model/encoding.hpp"
@@ -35,11 +34,6 @@ SharedBytes BucketRoute::encode(const ShardRequest& request) const {
   return encode_shard_request(request, layout.splits);
 }
 
-std::optional<Failure> BucketRoute::check_level(std::string_view extension, Feature feature) const {
-  if (supports(feature) || extension.empty()) return std::nullopt;
-  return Failure{FailureCode::invalid_argument, feature_error(feature, extension).message};
-}
-
 ShardClient::ShardClient(Router& router, const cluster::Metadata& metadata, Loop& loop)
     : router_(router),
       metadata_(metadata),
@@ -67,7 +61,6 @@ Outcome<BucketRoute> ShardClient::route(const std::string& bucket) const {
       {bucket, properties.placement, view->hash_seed(), strong->first_shards(), splits},
       strong->first_era,
       properties.watch,
-      view->feature_level(),
       view->has_regions(),
       view->founding_mark(),
       {locks.begin(), locks.end()},

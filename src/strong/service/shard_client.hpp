@@ -1,7 +1,6 @@
 // Sends typed requests to the leaders of shards, and retries them where that is safe.
 #pragma once
 
-#include "base/feature.hpp"
 #include "cluster/state/view.hpp"
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
@@ -25,7 +24,6 @@ struct BucketRoute {
   KeyLayout layout{};
   Era first_era = 0;
   bool watched = false;
-  std::uint32_t feature_level = feature_level_min;
   bool has_regions = false;  ///< A leader or its majority may be in another region.
   cluster::FoundingMark founding_mark{};
   std::vector<cluster::RestoreLock> restore_locks{};
@@ -37,11 +35,6 @@ struct BucketRoute {
   ShardAddress address(std::uint32_t shard) const { return {layout.bucket, first_era, shard}; }
   /// For a request that is routed by `layout`.
   SharedBytes encode(const ShardRequest& request) const;
-  bool supports(Feature feature) const { return ouro::supports(feature_level, feature); }
-  bool ignores_locks() const { return restoring && supports(Feature::shard_restore_locks); }
-  /// Fails if `extension` is not empty and the cluster does not support `feature`.
-  std::optional<Failure> check_level(std::string_view extension,
-                                     Feature feature = Feature::strong_v2) const;
   /// RestoreGate::admit() of a key, a range or a transaction.
   std::optional<Failure> check_restore(const auto& keys) const {
     return RestoreGate{layout.bucket, restore_locks}.admit(keys);

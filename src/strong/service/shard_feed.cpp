@@ -37,10 +37,8 @@ constexpr Duration progress_check_interval = std::chrono::milliseconds(10);
 /// client queues nothing.
 class ShardFeed final : public Feed {
  public:
-  /// `stamped`: the cluster supports Feature::history.
-  ShardFeed(std::shared_ptr<Subscription> subscription, Watch watch, bool stamped)
+  ShardFeed(std::shared_ptr<Subscription> subscription, Watch watch)
       : watch_(std::move(watch)),
-        stamped_(stamped),
         subscription_(std::move(subscription)),
         fanout_(subscription_->fanout()),
         clock_(subscription_->client().clock()),
@@ -49,13 +47,13 @@ class ShardFeed final : public Feed {
                 .scope = watch_scope(watch_.prefix),
                 .from = watch_.from},
         reader_{.prefix = watch_.prefix, .wake = [this] { timer_->wake(); }} {
-    if (resolves()) subscription_->add_resolver();
+    if (watch_.marks) subscription_->add_resolver();
   }
   ShardFeed(const ShardFeed&) = delete;
   ShardFeed& operator=(const ShardFeed&) = delete;
   ~ShardFeed() override {
     if (fetch_) fetch_->waiter = nullptr;
-    if (resolves()) subscription_->remove_resolver();
+    if (watch_.marks) subscription_->remove_resolver();
     fanout_.remove(reader_);
     subscription_->unfollow(shards_);
   }
@@ -81,7 +79,7 @@ class ShardFeed final : public Feed {
       co_await sleep_until(clock_, std::min(deadline, clock_.now() + silence_grace));
     if (auto failure = subscription_->check_silence(shards_)) co_return *failure;
     if (since == "now") co_return co_await begin_now(deadline);
-    if (since == "0" && resolves()) co_return co_await begin_without_cut(deadline);
+    if (since == "0" && watch_.marks) co_return co_await begin_without_cut(deadline);
     Subscription::Shards unknown = unknown_shards();
     if (!unknown.empty()) {
       const Outcome<void> confirmed = co_await subscription_->confirm(std::move(unknown), deadline);
@@ -137,11 +135,9 @@ class ShardFeed final : public Feed {
   }
 
  private:
-  bool resolves() const { return watch_.marks && stamped_; }
-
   /// 0 if there is none to report.
   Stamp new_resolved() const {
-    if (!resolves() || cursor_.copying || !cursor_.pins.empty()) return 0;
+    if (!watch_.marks || cursor_.copying || !cursor_.pins.empty()) return 0;
     const Stamp resolved = fanout_.resolved(reader_);
     return resolved > cursor_.resolved ? resolved : 0;
   }
@@ -309,7 +305,7 @@ class ShardFeed final : public Feed {
   void spawn_fetch(std::vector<FeedFetch::Gap> gaps, Instant deadline) {
     fetches_page_ = gaps.empty();
     fetch_ = std::make_shared<FeedFetch>(
-        FeedFetch{reader_.prefix, std::move(gaps), cursor_, timer_.get(), stamped_, resolves()});
+        FeedFetch{reader_.prefix, std::move(gaps), cursor_, timer_.get(), watch_.marks});
     subscription_->client().nursery().spawn(run_fetch(subscription_, fetch_, deadline));
   }
 
@@ -448,7 +444,6 @@ class ShardFeed final : public Feed {
   }
 
   const Watch watch_;
-  const bool stamped_;
   const std::shared_ptr<Subscription> subscription_;
   EventFanout& fanout_;
   Clock& clock_;
@@ -480,8 +475,7 @@ Task<Outcome<std::unique_ptr<Feed>>> open_feed(Subscriptions& subscriptions, Buc
                       "the bucket keeps no old values; set old_values=true for it first"};
   if (watch.from != 0) watch.since.clear();
   const bool resumes = watch.since != "now" && watch.since != "0";
-  auto feed = std::make_unique<ShardFeed>(std::move(subscription), std::move(watch),
-                                          route.supports(Feature::history));
+  auto feed = std::make_unique<ShardFeed>(std::move(subscription), std::move(watch));
   const Outcome<void> opened = co_await feed->open(deadline);
   if (opened) co_return std::unique_ptr<Feed>(std::move(feed));
   Failure failure = opened.error();

@@ -263,10 +263,6 @@ std::optional<Failure> check_watch(const BucketRoute& route, const Watch& watch)
   if (!route.watched)
     return Failure{FailureCode::invalid_argument,
                    "the bucket cannot be watched; set watch=true for it first"};
-  if (auto failure = route.check_level(watch.values ? "a watch with values" : "")) return failure;
-  if (auto failure =
-          route.check_level(watch.from != 0 ? "a watch from a time" : "", Feature::history))
-    return failure;
   if (watch.prefix.size() > strong_key_size_max)
     return Failure{FailureCode::invalid_argument,
                    "a prefix may have up to " + std::to_string(strong_key_size_max) + " bytes"};

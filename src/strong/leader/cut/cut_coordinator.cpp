@@ -1,6 +1,5 @@
 #include "strong/leader/cut/cut_coordinator.hpp"
 
-#include "base/feature.hpp"
 #include "strong/leader/coordinator.hpp"
 #include "strong/leader/lease_server.hpp"
 #include "strong/model/encoding.hpp"
@@ -30,9 +29,7 @@ KeyRange enclosing_range(const KeyRange& a, const KeyRange& b) {
 }  // namespace
 
 void CutCoordinator::cut(CallHandle call, CutCall request, const KeyLayout& layout) {
-  const bool in_rounds =
-      request.logged ||
-      (request.shards.size() > 1 && supports(term_.host.feature_level(), Feature::parallel_rounds));
+  const bool in_rounds = request.logged || request.shards.size() > 1;
   if (!in_rounds || term_.shard() != 0 || request.shards != layout.all())
     return by_holds_.cut(call, std::move(request), layout);
   if (request.logged) request.range = {};

@@ -1,6 +1,5 @@
 #include "strong/leader/index/index_builder.hpp"
 
-#include "base/feature.hpp"
 #include "kv/model/storage_key.hpp"
 #include "strong/leader/head_rows.hpp"
 #include "strong/leader/index/row_keys.hpp"
@@ -41,8 +40,7 @@ Result<KeyRange> first_piece(const Rows& rows, KeyRange keys) {
 
 void IndexBuilder::tick() {
   if (term_.host.now() < resume_at_) return;
-  only_marks_ = term_.indexes.in_phase(IndexPhase::building).empty() &&
-                supports(term_.host.feature_level(), Feature::unchecked_keys);
+  only_marks_ = term_.indexes.in_phase(IndexPhase::building).empty();
   const std::set<std::uint64_t>& building =
       only_marks_ ? term_.indexes.unmarked() : term_.indexes.in_phase(IndexPhase::building);
   if (building.empty() || term_.journal.check_writable(true)) return;

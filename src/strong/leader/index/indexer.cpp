@@ -1,7 +1,6 @@
 #include "strong/leader/index/indexer.hpp"
 
 #include "base/check.hpp"
-#include "base/feature.hpp"
 #include "kv/model/index/index_report.hpp"
 #include "kv/model/storage_key.hpp"
 #include "strong/model/index/index_rows.hpp"
@@ -30,8 +29,7 @@ IndexStateRow new_build(const TermContext& term, SharedIndex index) {
   IndexStateRow state{std::move(index), IndexPhase::building,
                       term.journal.position().recovered_era};
   check(state.index != nullptr);  // the metadata has validated it
-  state.marked =
-      state.index->is_unique() && supports(term.host.feature_level(), Feature::unchecked_keys);
+  state.marked = state.index->is_unique();
   return state;
 }
 

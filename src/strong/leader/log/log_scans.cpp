@@ -44,7 +44,7 @@ bool is_wanted_change(const KeyEvent& event, const PollCall& poll) {
   return !event.is_marker() && event.key.starts_with(poll.prefix);
 }
 
-/// add_images() for a row from below Feature::history.
+/// add_images() for a row without a stamp, whose values are in a ValueRow.
 Outcome<std::size_t> add_unstamped_values(const Rows& rows, const PollCall& poll,
                                           std::uint64_t position, EventRow& row) {
   bool needed = false;

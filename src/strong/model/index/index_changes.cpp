@@ -1,6 +1,5 @@
 #include "strong/model/index/index_changes.hpp"
 
-#include "base/feature.hpp"
 #include "kv/model/index/index_schema.hpp"
 #include "strong/model/encoding.hpp"
 #include "strong/model/index/index_rows.hpp"
@@ -66,7 +65,7 @@ class IndexUpdate {
       : rows_(rows),
         layout_(layout),
         branch_(writes.branch),
-        unchecked_(writes.unchecked),
+        restores_(writes.restores),
         parts_(parts) {}
 
   Outcome<Additions> run() {
@@ -114,9 +113,9 @@ class IndexUpdate {
     const IndexedKey* const before = find_indexed(rows_.reads[part], write.key);
     const bool existed = before != nullptr && !rows_.ended.contains(before->lease);
     for (const RowChange& marker : after->markers)
-      if (unchecked_ == Unchecked::reject && !(existed && has_index_row(*before, marker)))
+      if (!restores_ && !(existed && has_index_row(*before, marker)))
         return unchecked_failure(indexes, write, marker);
-    if (unchecked_ != Unchecked::accept) after->merge_markers();
+    after->merge_markers();
     RowChanges& changes = parts_[part].rows;
     const std::size_t first = changes.size();
     append_difference(before, *after, changes);
@@ -169,7 +168,7 @@ class IndexUpdate {
   const HeldRows& rows_;
   const KeyLayout& layout_;
   std::span<const Operation> branch_;
-  Unchecked unchecked_;
+  bool restores_;
   std::vector<Part>& parts_;
   std::size_t keys_ = 0;
   std::size_t size_ = 0;
@@ -178,12 +177,6 @@ class IndexUpdate {
 };
 
 }  // namespace
-
-Unchecked unchecked_policy(const Txn& txn, std::uint32_t feature_level) {
-  if (txn.restores) return Unchecked::mark;
-  // At an earlier level, a restore cannot identify itself.
-  return supports(feature_level, Feature::unchecked_keys) ? Unchecked::reject : Unchecked::accept;
-}
 
 Outcome<Additions> add_index_changes(const HeldRows& rows, const KeyLayout& layout,
                                      IndexedWrites writes, std::vector<Part>& parts) {

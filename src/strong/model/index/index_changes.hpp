@@ -3,19 +3,15 @@
 
 #include "strong/model/index/claims.hpp"
 
-#include <cstdint>
 #include <span>
 #include <vector>
 
 namespace ouro::strong {
 
-/// What happens to a value that a unique index cannot check (rule U5).
-enum class Unchecked : std::uint8_t { accept, mark, reject };
-Unchecked unchecked_policy(const Txn& txn, std::uint32_t feature_level);
-
 struct IndexedWrites {
   std::span<const Operation> branch{};
-  Unchecked unchecked = Unchecked::accept;
+  /// Values that a unique index cannot check are marked instead of rejected (rule U5).
+  bool restores = false;
 };
 
 /// Fills Part::rows. Unless the result is empty Additions, the parts must be discarded. Failures:

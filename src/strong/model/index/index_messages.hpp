@@ -1,4 +1,4 @@
-// What indexes add to the rows, calls and responses of shards. All of it needs feature level 5.
+// What indexes add to the rows, calls and responses of shards.
 #pragma once
 
 #include "strong/model/index/shard_index.hpp"
@@ -26,7 +26,6 @@ struct IndexStateRow {
   std::string next{};                     ///< The first key that may lack rows, or markers.
   std::vector<std::string> duplicates{};  ///< As in IndexProgress.
   /// Of a unique index: unchecked keys have their markers, or get them from the running build.
-  /// Needs Feature::unchecked_keys.
   bool marked = false;
 
   bool is_maintained() const { return phase <= IndexPhase::ready; }
@@ -75,7 +74,7 @@ struct Duplicates {
   std::vector<std::string> keys{};  ///< Two keys with one value. Empty: the tasks are done.
 };
 
-/// Lists the claims in one shard for which a wildcard_claim() stands. Needs Feature::shard_repair.
+/// Lists the claims in one shard for which a wildcard_claim() stands.
 /// Response: FoundClaims.
 struct FindClaimsCall {
   std::string wildcard{};

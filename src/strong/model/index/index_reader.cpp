@@ -75,8 +75,7 @@ Result<KeyEntries> stored_entries(const SharedIndexes& indexes, std::string_view
   const Result<SharedBytes> value = whole_value(key, *wanted.state, source);
   if (value) return entries_in(indexes, source.layout, key, value->view());
   const ErrorCode code = value.error().code;
-  if (wanted.exclusive && source.replaces_unreadable &&
-      (code == ErrorCode::corruption || code == ErrorCode::io))
+  if (wanted.exclusive && (code == ErrorCode::corruption || code == ErrorCode::io))
     return search_entries(indexes, key, source);
   return value.error();
 }

@@ -15,9 +15,8 @@ struct IndexSource {
   ReadMode mode = ReadMode::blocking;
   /// Returns a whole row, as pending writes leave it.
   std::function<Result<std::optional<SharedBytes>>(const std::string&)> get;
-  /// Whether a key that is written may have an unreadable value (rule U6).
-  bool replaces_unreadable = false;
-  /// To search for the index rows of such a key. Null unless all earlier writes are applied.
+  /// To search for the index rows of a written key whose value is unreadable (rule U6). Null unless
+  /// all earlier writes are applied.
   const Rows* applied = nullptr;
 };
 

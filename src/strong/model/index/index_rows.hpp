@@ -41,7 +41,7 @@ inline bool is_claim_row(std::string_view row) {
 }
 
 /// Stands for the unknown claims that a key with an unreadable value has in an index (rule U6). It
-/// has the form of a claim row and is never stored, but its note is. Needs Feature::shard_repair.
+/// has the form of a claim row and is never stored, but its note is.
 std::string wildcard_claim(std::uint64_t index, std::string_view key);
 bool is_wildcard_claim(std::string_view claim);
 /// Whether it stands for the claims that name `owner`, or a key with the same hash.

@@ -21,8 +21,7 @@ struct KeyEntries {
   RowChanges rows{};                  ///< Sorted by key.
   std::vector<std::string> claims{};  ///< The keys of claim rows, sorted.
   bool unclaimable = false;           ///< A unique index cannot list its values.
-  /// A row for each unique index that cannot check the value (rule U5). Logging them needs
-  /// Feature::unchecked_keys.
+  /// A row for each unique index that cannot check the value (rule U5).
   RowChanges markers{};
   std::string unchecked{};  ///< If there are markers: why a client may not write the value.
 

@@ -3,7 +3,6 @@
 #include "cluster/state/indexes.hpp"
 #include "kv/model/index/query.hpp"
 
-#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -42,11 +41,6 @@ Outcome<bool> where_passes(const Compare& compare, std::string_view value) {
   JsonTree document;
   const bool matches = document.parse_object(value) && filter->matches(document);
   return matches == (compare.op == Compare::Op::equal);
-}
-
-std::string_view where_use_of(const Txn& txn) {
-  const bool uses = std::ranges::count(txn.compare, Compare::Target::where, &Compare::target) > 0;
-  return uses ? "the compare where" : "";
 }
 
 }  // namespace ouro::strong

@@ -14,7 +14,4 @@ std::optional<Failure> check_where(const Compare& compare);
 /// A value that is no JSON object matches nothing.
 Outcome<bool> where_passes(const Compare& compare, std::string_view value);
 
-/// What the transaction uses that needs Feature::strong_indexes, for a message; empty if nothing.
-std::string_view where_use_of(const Txn& txn);
-
 }  // namespace ouro::strong

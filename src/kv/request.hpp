@@ -51,7 +51,7 @@ struct WriteTerms {
   std::optional<bool> sloppy{};
   /// Names this write: sent again with the same key it is carried out once. Empty: none.
   std::string idempotency_key{};
-  /// Set by a restore, from feature level 2 on: the value's expiry, or 0 for never. It overrides
+  /// Set by a restore: the value's expiry, or 0 for never. It overrides
   /// the TTL. The bucket's limits on values and siblings do not apply, since the data once met
   /// them.
   std::optional<WallTime> restored_expiry{};

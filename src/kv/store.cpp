@@ -1,7 +1,6 @@
 #include "kv/store.hpp"
 
 #include "base/check.hpp"
-#include "base/feature.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/scan/outage_monitor.hpp"
 #include "runtime/coroutine.hpp"
@@ -217,8 +216,6 @@ Task<std::vector<WriteResult>> Store::write_guarded(std::vector<writing::WritePt
 }
 
 Task<Outcome<Written>> Store::put_record(Put request) {
-  // An older coordinator would store the record itself as the value.
-  check(with_.metadata.view()->supports(Feature::record_writes));
   const Instant deadline = request.deadline;
   WriteOrder order = order_of(std::move(request));
   order.is_record = true;

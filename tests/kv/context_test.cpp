@@ -19,7 +19,7 @@ TEST_CASE("a context token gives back the context") {
 }
 
 TEST_CASE("a context of another founding is rejected, and so is an unmarked one in a new cluster") {
-  const cluster::FoundingMark first(11, 4, true), rebuilt(12, 4, true);
+  const cluster::FoundingMark first(11, true), rebuilt(12, true);
   const DotSet context{dot(n0, 1)};
   const std::string marked = encode_context(key_hash, context, first);
   const std::string unmarked = encode_context(key_hash, context, {});
@@ -33,11 +33,10 @@ TEST_CASE("a context of another founding is rejected, and so is an unmarked one 
   }
 }
 
-TEST_CASE("while the feature level rises, nodes on both sides accept each other's contexts") {
-  const cluster::FoundingMark before(11, 3, false), after(11, 4, false);
-  CHECK(encode_context(key_hash, DotSet(), before) == encode_context(key_hash, DotSet(), {}));
-  CHECK(decode_context(encode_context(key_hash, DotSet(), before), key_hash, after));
-  CHECK(decode_context(encode_context(key_hash, DotSet(), after), key_hash, before));
+TEST_CASE("a cluster that once issued unmarked contexts still accepts them") {
+  const cluster::FoundingMark upgraded(11, false);
+  CHECK(decode_context(encode_context(key_hash, DotSet(), {}), key_hash, upgraded));
+  CHECK(decode_context(encode_context(key_hash, DotSet(), upgraded), key_hash, upgraded));
 }
 
 TEST_CASE("a token needs no escaping in headers and URLs") {

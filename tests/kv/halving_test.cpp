@@ -229,6 +229,7 @@ TEST_CASE("the dot log and the marks of unsettled keys go to the halves", "[halv
   t.b().put(low, "x");
   REQUIRE(t.b().deliver(t.a().put(low, "late")));  // its rest names what b has not seen
   for (TransferHost* host : {&t.a(), &t.b()}) {
+    host->index_log();
     const std::size_t log = host->rows(changes_table);
     halve(*host);
     CHECK_FALSE(host->home().state().log_is_whole(arc1.half(1)));

@@ -180,7 +180,7 @@ TEST_CASE("the hint of a retry still names all dots of the first attempt") {
   CHECK(decode_hint(hint_key(hint), row->value())->frame.names == all);
 }
 
-/// An empty store, for hints of Feature::merged_hints.
+/// An empty store, for merged hints.
 struct MergingStore {
   MergingStore() { REQUIRE(t.a().run(store.count())); }
 

@@ -83,18 +83,16 @@ TEST_CASE("rows travel as they lie in the table") {
   CHECK_FALSE(decode<DeliverOrder>(longer).has_value());
 }
 
-TEST_CASE("merged hints travel compressed, and those of earlier releases do not",
-          "[merged-hints]") {
-  const bool merged = GENERATE(false, true);
+TEST_CASE("small hints travel compressed", "[merged-hints]") {
   DeliverOrder order;
   std::size_t bytes = 0;
   for (int key = 0; key < 50; ++key) {
-    const Hint hint = merged ? mergeable(sample(std::to_string(key))) : sample(std::to_string(key));
+    const Hint hint = mergeable(sample(std::to_string(key)));
     order.rows.push_back({hint_key(hint), joined(encode_hint(hint))});
     bytes += order.rows.back().value.size();
   }
   Message message = received(encode(order));
-  CHECK((merged ? message.attachment_size() < bytes / 2 : message.attachment_size() == bytes));
+  CHECK(message.attachment_size() < bytes / 2);
   const Result<DeliverOrder> read = decode<DeliverOrder>(message);
   REQUIRE(read.has_value());
   for (std::size_t i = 0; i < order.rows.size(); ++i)

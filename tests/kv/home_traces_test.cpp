@@ -135,6 +135,10 @@ TEST_CASE("a clock that others are told of is on the disk, also where writes nee
 // The clock of the source tells which writes are missing, and is never taken over for that.
 TEST_CASE("differences that broke off prove nothing about the keys that did not come", "[T14]") {
   Transfer t;
+  t.j().kill();
+  t.j().limits.keys = few;  // so many dots enter its clock with their keys, and not at the end
+  t.j().start();
+  t.scheduler.run_for(std::chrono::seconds(2));
   fill(t.a());
   REQUIRE(t.j().pull(source_a));
   std::vector<SentFrame> sent;

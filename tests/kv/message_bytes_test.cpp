@@ -126,14 +126,9 @@ TEST_CASE("repair messages keep their bytes") {
                    "55 #12125129417540111659/01630161040000000000000001620500000000000000 3 0");
   reply<SumsOrder>(Sums{7, false, {1, 2, 3}, {}, ""}, "55 #14975169881016585763/ 0 0");
   const auto encode_sizes = [](const auto& sizes) { return encode(sizes); };
-  const auto decode_sizes = [](const Message& message) {
-    const Result<SizeReport> report = decode_report(message);
-    return report ? std::optional(report->bytes) : std::nullopt;
-  };
-  check_message(SizeByArc{{some_arc, 300}, {next_arc, 7}}, encode_sizes, decode_sizes,
-                "153 01/023305ac02320907 0 0");
   check_message(SizeReport{{{some_arc, 300}}, {{next_arc, 7}}, {8, 9}}, encode_sizes, decode_report,
-                "153 02/013305ac02013209070809 0 0");
+                "153 03/013305ac0201320907080900010000000000 0 0");
+  CHECK(encode_report_request(true).meta == "\x03\x01");
 }
 
 TEST_CASE("scan messages keep their bytes") {
@@ -201,18 +196,17 @@ TEST_CASE("scan messages keep their bytes") {
 }
 
 TEST_CASE("feed messages keep their bytes") {
-  request(ActivityOrder{7, 300}, "70 0700000000000000ac02/ 0 2");
   reply<ActivityOrder>(Activity{7, 300, {5, 6}}, "71 0700000000000000ac02020506/ 0 1");
-  request(ActivityOrder{7, 300, true}, "70 0700000000000000ac0201/ 1 2");
+  request(ActivityOrder{7, 300}, "70 0700000000000000ac0201/ 0 2");
   reply<ActivityOrder>(Activity{7, 300, {5}, std::vector<BucketTag>{8, 9}},
                        "71 0700000000000000ac020105020809/ 1 2");
   request(ChangesOrder{300, 64, 3, "", 0, "", false, {{5, dots(8)}}, {8, 9}},
           "72 ac02400300000000020809/0105010203010700 1 2");
   request(ChangesOrder{300, 64, 3, "b", 4, "p", true, {{5, dots(8)}}},
           "72 ac024003016204017001/0105010203010700 0 1");
-  const std::vector<ArcNews> news{{5, dots(7), true, dots(8), false, {{"k", dots(9)}}},
-                                  {6, {}, false, {}, true, {}}};
-  reply<ChangesOrder>(news, "73 00/02050101020301060001020301070001016b0102030108000602000000 0 2");
+  const std::vector<ArcNews> news{{5, dots(7), true, dots(8), {{"k", dots(9)}}},
+                                  {6, {}, false, {}, {}}};
+  reply<ChangesOrder>(news, "73 00/02050101020301060001020301070001016b0102030108000600000000 0 2");
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Streams from Feature::range_streams on: their cost, and what happens if they do not finish.
+// Streams of arcs: their cost, and what happens if they do not finish.
 #include "kv/feed/change_log.hpp"
 #include "kv/storage/dot_log_reader.hpp"
 #include "tests/kv/samples.hpp"
@@ -18,7 +18,6 @@ constexpr Actor writer{NodeId{9}, 1};
 
 struct Cluster : Transfer {
   explicit Cluster(std::size_t keys_in_chunk = 4) : Transfer(1, keys_in_chunk) {
-    set_feature_level(level_of(Feature::range_streams));
     a().on_answer = [this](Message& message) {
       sent += message.meta.size() + message.attachment_size();
       if (!j().running()) return;

@@ -1,4 +1,5 @@
 // From which nodes a node gets arcs and metadata in a cluster with regions.
+#include "base/feature.hpp"
 #include "cluster/departures.hpp"
 #include "cluster/metadata_fetcher.hpp"
 #include "cluster/state/state_view.hpp"
@@ -23,9 +24,9 @@ constexpr NodeId e1{1}, e2{2}, e3{3}, u1{4}, u2{5}, u3{6}, u4{7};
 /// Three nodes in eu and `in_us` in us.
 State two_regions(std::uint32_t in_us) {
   cluster::Founding founding = cluster::testing::founding(3 + in_us);
-  founding.feature_level = 3;
+  founding.feature_level = feature_level_base;
   for (cluster::Founder& founder : founding.founders) {
-    founder.member.features.max = 3;
+    founder.member.features.max = feature_level_max;
     founder.region = founder.id <= e3 ? "eu" : "us";
   }
   Result<State> state = found(founding);

@@ -15,6 +15,7 @@ using namespace std::chrono_literals;
 
 void put_keys(TransferHost& host, unsigned keys) {
   for (unsigned key = 0; key < keys; ++key) host.put(key, "v" + std::to_string(key));
+  host.index_log();  // a removal leaves the journal to its trimmer
 }
 
 std::size_t all_rows(TransferHost& host) {
@@ -28,6 +29,8 @@ TEST_CASE("an arc is removed with its clock, marks and dot log", "[transfer]") {
     Transfer t(1, at_once);
     put_keys(t.a(), 30);
     t.b().deliver(t.a().put(1, "newer"));
+    t.a().index_log();
+    t.b().index_log();
     t.b().fence.writes = t.a().fence.writes = false;
     for (TransferHost* host : {&t.a(), &t.b()}) {
       REQUIRE(host->run(host->receiver().drop(arc1)));

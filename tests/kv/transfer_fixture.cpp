@@ -1,6 +1,7 @@
 #include "tests/kv/transfer_fixture.hpp"
 
 #include "base/coding.hpp"
+#include "base/feature.hpp"
 #include "base/hash.hpp"
 #include "kv/flow/committed.hpp"
 #include "kv/storage/halving.hpp"
@@ -20,7 +21,7 @@ namespace {
 
 constexpr std::uint32_t arcs = 4;
 
-cluster::View make_test_view(std::uint32_t level, std::uint32_t arc_count, bool parted = false,
+cluster::View make_test_view(std::uint32_t arc_count, bool parted = false,
                              cluster::Conflicts conflicts = cluster::Conflicts::siblings) {
   cluster::Settings settings;
   settings.cluster = 7;
@@ -33,7 +34,7 @@ cluster::View make_test_view(std::uint32_t level, std::uint32_t arc_count, bool 
                               "10.0.0." + std::to_string(to_integer(id)), 7070, 7170, "z", 1});
   Result<cluster::State> state = cluster::found(settings);
   check(state.has_value());
-  state->feature_level = std::max(state->feature_level, level);
+  state->feature_level = feature_level_base;
   if (!parted) return cluster::view_of(*state);
   cluster::BucketProperties own = settings.defaults;
   own.own_family = own_arc1.n;
@@ -262,8 +263,12 @@ std::size_t TransferHost::rows(engine::TableId table) {
   return count;
 }
 
-void TransferHost::cut_log() {
+void TransferHost::index_log() {
   check(run(home().committer().journal().index_all(lane())).has_value());
+}
+
+void TransferHost::cut_log() {
+  index_log();
   engine::Batch batch;
   const std::string prefix = change_prefix(arc1);
   check(run(committed(db(), engine::Batch(), engine::Durability::disk)).has_value());
@@ -282,7 +287,7 @@ void TransferHost::settle() {
 
 Transfer::Transfer(std::uint64_t seed, std::size_t keys_in_chunk)
     : scheduler(seed), network(scheduler, seed + 1) {
-  metadata_ = std::make_unique<cluster::FixedMetadata>(make_test_view(level_, arcs));
+  metadata_ = std::make_unique<cluster::FixedMetadata>(make_test_view(arcs));
   for (const NodeId id : {source_a, source_b, joiner}) {
     hosts_[id] = std::make_unique<TransferHost>(scheduler, network, *metadata_, id);
     hosts_[id]->limits.keys = keys_in_chunk;
@@ -291,17 +296,10 @@ Transfer::Transfer(std::uint64_t seed, std::size_t keys_in_chunk)
   scheduler.run_for(std::chrono::seconds(1));
 }
 
-void Transfer::set_feature_level(std::uint32_t level) {
-  level_ = level;
-  metadata_->set(make_test_view(level_, arcs));
-}
-
-void Transfer::double_arcs(unsigned times) {
-  metadata_->set(make_test_view(level_, arcs << times));
-}
+void Transfer::double_arcs(unsigned times) { metadata_->set(make_test_view(arcs << times)); }
 
 void Transfer::let_last_writer_win() {
-  metadata_->set(make_test_view(level_, arcs, false, cluster::Conflicts::lww));
+  metadata_->set(make_test_view(arcs, false, cluster::Conflicts::lww));
 }
 
 void Transfer::set_bucket_type(cluster::BucketType type) {
@@ -317,7 +315,7 @@ void Transfer::watch_bucket() {
 }
 
 void Transfer::part_bucket() {
-  metadata_->set(make_test_view(level_, arcs, true));
+  metadata_->set(make_test_view(arcs, true));
   for (auto& [id, host] : hosts_) {
     host->fence.epoch = fence_epoch + 1;
     host->parted = true;

@@ -117,6 +117,7 @@ class TransferHost final : public PeerHandler {
   PullOrder order(NodeId from, Duration time = std::chrono::minutes(2));
   Result<Pulled> pull(NodeId from, Duration time = std::chrono::minutes(2));
   std::size_t rows(engine::TableId table);  ///< Without those that belong to no arc.
+  void index_log();                         ///< Gives each entry of the journal its own row.
   void cut_log();                           ///< Empties the dot log of arc 1.
   void settle();
 
@@ -177,8 +178,6 @@ class Transfer {
   TransferHost& a() { return host(source_a); }
   TransferHost& b() { return host(source_b); }
   TransferHost& j() { return host(joiner); }
-  /// Before any other change of the cluster.
-  void set_feature_level(std::uint32_t level);
   /// From now on the cluster has twice as many arcs. The hosts do not know yet.
   void double_arcs(unsigned times = 1);
   /// From now on "bucket" has replicas of its own, and whatever began before is refused.
@@ -192,7 +191,6 @@ class Transfer {
   sim::Network network;
 
  private:
-  std::uint32_t level_ = 1;
   std::unique_ptr<cluster::FixedMetadata> metadata_;
   std::map<NodeId, std::unique_ptr<TransferHost>> hosts_;
 };

@@ -20,14 +20,11 @@ constexpr NodeId nodes[] = {source_a, source_b, joiner};
 
 class Lives {
  public:
-  explicit Lives(std::uint64_t seed, std::uint32_t level) : t_(seed, 2), random_(seed) {
-    t_.set_feature_level(level);
+  explicit Lives(std::uint64_t seed) : t_(seed, 2), random_(seed) {
     // In effect after a host's first crash.
     for (const NodeId node : nodes) t_.host(node).limits.omitted_dots = 1 + random_.below(4);
     for (unsigned i = 0; i < 10; ++i) write(t_.host(some_source()));
   }
-
-  void raise_level() { t_.set_feature_level(feature_level_max); }
 
   void act() {
     TransferHost& host = t_.host(nodes[random_.below(3)]);
@@ -172,18 +169,11 @@ TEST_CASE("replicas between which an arc moves agree in the end, whatever happen
   const Seeds seeds(150);
   for (const std::uint64_t seed : seeds) {
     CAPTURE(seed);
-    for (const std::uint32_t level : {feature_level_min, feature_level_max}) {
-      CAPTURE(level);
-      Lives lives(seed, level);
-      for (int i = 0; i < 70; ++i) lives.act();
-      if (level == feature_level_min && seed % 3 == 0) {
-        lives.raise_level();
-        for (int i = 0; i < 30; ++i) lives.act();
-      }
-      if (supports(level, Feature::range_streams) && seed % 2 == 0) lives.verify_without_source();
-      lives.heal();
-      lives.verify();
-    }
+    Lives lives(seed);
+    for (int i = 0; i < 70; ++i) lives.act();
+    if (seed % 2 == 0) lives.verify_without_source();
+    lives.heal();
+    lives.verify();
   }
 }
 

@@ -17,7 +17,6 @@ constexpr unsigned key_count = 10;
 
 struct Seeding : Transfer {
   explicit Seeding(bool watched = false) {
-    set_feature_level(5);
     if (watched) watch_bucket();
     for (unsigned key = 0; key < key_count; ++key) a().put(key, "v" + std::to_string(key));
     j().fence.writes = false;

@@ -77,7 +77,11 @@ TEST_CASE("a second source is asked for differences only", "[transfer]") {
 }
 
 TEST_CASE("differences leave no marks of dots that belong to other keys", "[transfer]") {
-  Transfer t(1, 1);
+  Transfer t;
+  t.a().kill();
+  t.a().limits.keys = 1;  // several chunks, of too few keys for the receiver to go by ranges
+  t.a().start();
+  t.scheduler.run_for(2s);
   const std::vector<SentFrame> sent = fill(t.a(), 5);
   REQUIRE(t.j().deliver(sent[0]));  // a clock that is not empty: no stream
   const Result<Pulled> pulled = t.j().pull(source_a);
@@ -93,13 +97,17 @@ TEST_CASE("where the dot log was cut the receiver streams instead", "[transfer]"
   REQUIRE(t.j().pull(source_a));
   t.a().put(1, "later");
   t.a().put(2, "later");
+  t.a().index_log();
   const std::string cut = change_key(arc1, {{source_a, 1}, few + 1});
   engine::Batch batch;
   batch.remove(changes_table, cut);
   REQUIRE(t.a().db().commit_sync(std::move(batch), engine::Durability::disk));
-  const Result<Pulled> pulled = t.j().pull(source_a);
-  REQUIRE(pulled);
-  CHECK(pulled->keys == few);
+  PullOrder differences = t.j().order(source_a);
+  differences.may_stream = false;
+  const Result<Pulled> refused = t.j().run(t.j().receiver().pull(differences));
+  REQUIRE(refused);
+  CHECK(refused->stream_needed);
+  REQUIRE(t.j().pull(source_a));
   check_equal(t.a(), t.j());
 }
 

@@ -55,22 +55,6 @@ TEST_CASE("a write whose quorum exceeds its replicas is an invalid argument") {
   CHECK_FALSE(settled.error().retryable);
 }
 
-TEST_CASE("an older coordinator gets numbers that suffice for both lists of a moving arc") {
-  Settling t;
-  t.order.w = t.order.terms.pw = majority_of_each;
-  const auto sent = [&t] {
-    const WriteOrder order = with_numeric_quorums(t.order, *settle_terms(t.order, t.placed));
-    return std::pair(order.w.value_or(0), order.terms.pw.value_or(0));
-  };
-  CHECK(sent() == std::pair(2U, 2U));
-  const std::vector<NodeId> five{NodeId(1), NodeId(2), NodeId(3), NodeId(4), NodeId(5)};
-  t.placed.replicas.joint = five;
-  CHECK(sent() == std::pair(3U, 3U));
-  t.order.w = all_of_each;
-  t.order.terms.pw.reset();
-  CHECK(sent() == std::pair(3U, 0U));
-}
-
 TEST_CASE("a part that is too large is refused by name, with what is allowed") {
   cluster::BucketProperties properties = bucket();
   properties.value_max = 10;

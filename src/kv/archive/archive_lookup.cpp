@@ -1,6 +1,5 @@
 #include "kv/archive/archive_lookup.hpp"
 
-#include "base/feature.hpp"
 #include "kv/model/archive_row.hpp"
 #include "kv/model/corrections.hpp"
 #include "kv/model/failure.hpp"
@@ -86,7 +85,6 @@ Instant archive_failover_at(Instant now, Instant deadline) {
 Task<Result<ArchiveReply>> query_archive(Collaborators with, NodeId node, ArchiveQuery query,
                                          Instant deadline) {
   if (node == with.self) co_return matches_in(with.reader.archive(), query);
-  if (!with.metadata.view()->supports(Feature::archive_lookups)) co_return ArchiveReply();
   co_return co_await call(with.loop.peers(), node, PeerLane::foreground, query, deadline);
 }
 

@@ -36,7 +36,7 @@ Failure archives_unavailable(std::size_t silent, std::size_t replicas);
 /// When a read stops waiting for an archive, so that it has time to do without that replica.
 Instant archive_failover_at(Instant now, Instant deadline);
 
-/// `node` may be this one. Below Feature::archive_lookups, the archives of others appear empty.
+/// `node` may be this one.
 Task<Result<ArchiveReply>> query_archive(Collaborators with, NodeId node, ArchiveQuery query,
                                          Instant deadline);
 

@@ -2,7 +2,6 @@
 
 #include "base/base64.hpp"
 #include "base/coding.hpp"
-#include "base/feature.hpp"
 #include "cluster/fan_out.hpp"
 #include "kv/backup/bucket_names.hpp"
 #include "kv/backup/bucket_selection.hpp"
@@ -377,16 +376,12 @@ bool defaults_have_quorum(const cluster::View& view, MissedNodes& missed) {
 }
 
 std::optional<Failure> check_range_read(const RangeRead& request,
-                                        std::span<const BucketGeneration> buckets,
-                                        const cluster::View& view) {
+                                        std::span<const BucketGeneration> buckets) {
   for (const BucketGeneration& bucket : buckets)
     if (auto wrong = check_name({bucket.name, "key"})) return wrong;
   if (request.limit < 1 || request.limit > list_limit_max || request.first > request.last)
     return invalid_request("limit must be from 1 to " + std::to_string(list_limit_max) +
                            ", and first must not be above last");
-  if (buckets.size() > 1 && !view.supports(Feature::backup_scans))
-    return invalid_request(
-        feature_error(Feature::backup_scans, "a scan of several buckets").message);
   return std::nullopt;
 }
 
@@ -409,8 +404,7 @@ Task<Outcome<RecordPage>> BackupPath::read(RangeRead request) {
   const BucketGeneration only{request.bucket, request.generation};
   std::span<const BucketGeneration> requested = request.buckets;
   if (single) requested = std::span(&only, 1);
-  if (auto wrong = check_range_read(request, requested, *parts_.with.metadata.view()))
-    co_return std::move(*wrong);
+  if (auto wrong = check_range_read(request, requested)) co_return std::move(*wrong);
   Result<RangeWalk> walk = RangeWalk::resume(request);
   if (!walk) co_return invalid_request(walk.error().message);
   const Collaborators& with = parts_.with;

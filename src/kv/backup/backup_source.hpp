@@ -65,7 +65,7 @@ class BackupSource {
                                              Instant deadline) = 0;
 
   /// A page of the opaque keys that one node has archived for a bucket, each as its
-  /// fenced_request_name(). The cursor is binary. Needs Feature::conversions.
+  /// fenced_request_name(). The cursor is binary.
   virtual Task<Result<BucketNames>> archived_requests(NodeId node, std::string bucket,
                                                       std::string cursor, Instant deadline) = 0;
 };

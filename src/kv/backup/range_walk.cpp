@@ -80,8 +80,7 @@ Status append_key(const MergedKey& key, const BucketSelection& selection,
   std::string& records = output.records[bucket->index];
   if (output.fence_birth != 0) return append_requests(key, output, records);
   const std::size_t before = records.size();
-  const Result<bool> appended =
-      append_shown(key, *bucket->properties, selection.view(), output.now, records);
+  const Result<bool> appended = append_shown(key, *bucket->properties, output.now, records);
   if (!appended) return appended.error();
   output.keys_left -= *appended ? 1 : 0;
   output.bytes += records.size() - before;
@@ -143,13 +142,13 @@ std::vector<MergedKey> merge_families(RangeWindow& window, ring::Arc arc,
 }  // namespace
 
 Result<bool> append_shown(const MergedKey& key, const cluster::BucketProperties& bucket,
-                          const cluster::View& view, WallTime now, std::string& records) {
+                          WallTime now, std::string& records) {
   const Result<DataKey> name = parse_data_key(key.data_key);
   if (!name) return name.error();
   const Result<std::vector<Sibling>> entries = decode_merged_entries(key);
   if (!entries) return entries.error();
   const std::vector<Sibling>& live = *entries;
-  if (bucket.type == cluster::BucketType::document && view.supports(Feature::field_expiry))
+  if (bucket.type == cluster::BucketType::document)
     return append_document(name->key, live, now, records);
   if (bucket.type != cluster::BucketType::value) {
     const std::optional<FoundValue> value = rendered(live, now);

@@ -91,7 +91,7 @@ class RangeWalk {
 /// Appends the backup record of a key that was read with its records, as a GET would show it. False
 /// if it is deleted or expired.
 Result<bool> append_shown(const MergedKey& key, const cluster::BucketProperties& bucket,
-                          const cluster::View& view, WallTime now, std::string& records);
+                          WallTime now, std::string& records);
 
 /// A page takes no further key once it has this many bytes.
 constexpr std::size_t record_page_size = std::size_t{4} << 20;

@@ -69,7 +69,7 @@ bool DigestLookup::add(const WritePtr& write) {
   for (const NodeId peer : *peers) {
     FetchOrder order{
         placed.view->changed_at(placed.arc.arc), placed.data_key, placed.arc.n, true, false, as_of};
-    order.request_key = archive_key_of(write->order.terms, *placed.view);
+    order.request_key = archive_key_of(write->order.terms);
     fetcher_.start(
         peer, {std::move(order), write->deadline, next_.inbox, next_.began, next_.entries.size()},
         OpenSpan());

@@ -1,6 +1,5 @@
 #include "kv/coordinator/replica_fetcher.hpp"
 
-#include "base/feature.hpp"
 #include "kv/wire/bundle.hpp"
 
 #include <algorithm>
@@ -34,7 +33,7 @@ struct ReplicaFetcher::Call {
 };
 
 void ReplicaFetcher::start(NodeId node, Fetch&& fetch, OpenSpan span) {
-  if (span || fetch.order.kept || !with_.metadata.view()->supports(Feature::bundled_fetches))
+  if (span || fetch.order.kept)
     return send_singly(node, std::move(fetch), std::move(span), with_.nursery.ticket());
   constexpr std::size_t usual_count = 8;
   Bundle& queued = queued_[node];

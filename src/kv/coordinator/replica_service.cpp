@@ -23,12 +23,9 @@ namespace {
 /// does not take the results of the others with it.
 constexpr Duration bundle_reply_margin = std::chrono::milliseconds(100);
 
-/// Release 0.1.0 takes every reply in a bundle as final, and asks another replica only after a
-/// refusal of a single write.
-bool is_for_another_replica(const Outcome<Written>& outcome) {
-  if (outcome) return false;
-  const Failure failure = outcome.error();
-  return writing::is_stale(failure) || (writing::is_unfit(failure) && !writing::is_busy(failure));
+/// A write that is too slow for its bundle ends as stale, and must then be sent again singly.
+bool is_to_be_resent(const Outcome<Written>& outcome) {
+  return !outcome && writing::is_stale(outcome.error());
 }
 
 /// Frames whose arcs have one home, and their places in the request.
@@ -144,7 +141,7 @@ void ReplicaService::start_writes(std::span<const MessageView> parts, PeerReques
                 span = std::move(span)](const std::vector<WriteResult>& results) mutable {
     for (const WriteResult& result : results) {
       if (!result.outcome) span.fail();
-      const bool left = request.bundled && is_for_another_replica(result.outcome);
+      const bool left = request.bundled && is_to_be_resent(result.outcome);
       const Journey journey{.replica = result.replica, .storage = result.storage};
       request.replies.add(left ? left_out() : encode_write_reply(result.outcome, journey));
     }

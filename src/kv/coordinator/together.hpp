@@ -27,7 +27,7 @@ class Together {
 
   /// Restores several siblings of a key in one write. `request.value` is a backup record
   /// (runtime/backup_records.hpp), which gives each value its content type, metadata and expiry.
-  /// The bucket's limits on values and siblings do not apply. Needs feature level 3.
+  /// The bucket's limits on values and siblings do not apply.
   virtual Task<Outcome<Written>> put_record(Put request) = 0;
 };
 

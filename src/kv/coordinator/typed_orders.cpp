@@ -1,6 +1,5 @@
 #include "kv/coordinator/typed_orders.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/state/names.hpp"
 #include "kv/coordinator/restored_values.hpp"
 #include "kv/model/types/member_key.hpp"
@@ -51,8 +50,7 @@ Outcome<DocumentPatch> restored_document(const SharedBytes& record) {
   return parse_document_parts(parts, restored_document_limits);
 }
 
-ParsedWrite document_write(const WriteOrder& order, const cluster::BucketProperties& bucket,
-                           std::uint32_t feature_level) {
+ParsedWrite document_write(const WriteOrder& order, const cluster::BucketProperties& bucket) {
   DocumentLimits limits;
   limits.bytes = std::min<std::uint64_t>(limits.bytes, bucket.value_max);
   if (order.terms.restored_expiry) limits = restored_document_limits;
@@ -63,8 +61,7 @@ ParsedWrite document_write(const WriteOrder& order, const cluster::BucketPropert
   if (!patch) return patch.error();
   patch->renews = order.update == Update::renew;
   const bool keeps_expiry = order.update == Update::patch || order.terms.keep_ttl;
-  return std::make_shared<const TypedWrite>(
-      TypedWrite{std::move(*patch), keeps_expiry, supports(feature_level, Feature::field_expiry)});
+  return std::make_shared<const TypedWrite>(TypedWrite{std::move(*patch), keeps_expiry});
 }
 
 ParsedWrite counter_write(const WriteOrder& order) {
@@ -83,8 +80,7 @@ ParsedWrite counter_write(const WriteOrder& order) {
 
 }  // namespace
 
-ParsedWrite typed_write_of(const WriteOrder& order, const cluster::BucketProperties& bucket,
-                           std::uint32_t feature_level) {
+ParsedWrite typed_write_of(const WriteOrder& order, const cluster::BucketProperties& bucket) {
   const auto has_type = [&] {
     return "bucket " + order.name.bucket + " has type=" + std::string(name(bucket.type));
   };
@@ -97,7 +93,7 @@ ParsedWrite typed_write_of(const WriteOrder& order, const cluster::BucketPropert
                          has_type() + ", which merges writes by itself and takes no context");
   if (bucket.type == cluster::BucketType::counter) return counter_write(order);
   if (bucket.type == cluster::BucketType::document && !order.removes)
-    return document_write(order, bucket, feature_level);
+    return document_write(order, bucket);
   return std::shared_ptr<const TypedWrite>();
 }
 

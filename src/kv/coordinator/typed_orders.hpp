@@ -6,7 +6,6 @@
 #include "kv/request.hpp"
 #include "kv/wire/wire.hpp"
 
-#include <cstdint>
 #include <memory>
 
 namespace ouro::kv {
@@ -14,7 +13,6 @@ namespace ouro::kv {
 /// The parsed write; null if it is carried out like that of an ordinary value. Failures:
 /// wrong_type, bad_context, bad_body, too_large, overflow.
 Outcome<std::shared_ptr<const TypedWrite>> typed_write_of(const WriteOrder& order,
-                                                          const cluster::BucketProperties& bucket,
-                                                          std::uint32_t feature_level);
+                                                          const cluster::BucketProperties& bucket);
 
 }  // namespace ouro::kv

@@ -132,7 +132,7 @@ bool WriteAdmission::admit(const WritePtr& write, NodeId coordinator) {
 }
 
 // The reply to a write also waits for disks and other replicas. So an empty bundle follows it,
-// which every release refuses on receipt.
+// which the peer refuses on receipt.
 void WriteAdmission::sent(NodeId peer, std::size_t writes, std::size_t bytes) {
   Link& link = link_to(peer);
   link.unprobed.of(bytes > writes * ValueThrottle::small_value) += bytes;

@@ -1,7 +1,6 @@
 #include "kv/coordinator/write_parts.hpp"
 
 #include "base/check.hpp"
-#include "base/feature.hpp"
 #include "kv/coordinator/restored_values.hpp"
 #include "kv/model/context.hpp"
 #include "kv/model/failure.hpp"
@@ -112,8 +111,8 @@ std::size_t size_of(const WriteOrder& order) {
          (order.context ? order.context->size() : 0);
 }
 
-SessionTag session_tag(const WriteTerms& terms, const cluster::View& view) {
-  if (terms.attempt == Attempt::replay || !view.supports(Feature::write_sessions)) return {};
+SessionTag session_tag(const WriteTerms& terms) {
+  if (terms.attempt == Attempt::replay) return {};
   SessionTag tag = parse_session_key(terms.idempotency_key);
   tag.retry = tag && terms.attempt == Attempt::retry;
   return tag;
@@ -163,7 +162,7 @@ Outcome<LocalWrite> local_write(const WriteOrder& order, const Placed& placed,
   write.value->meta = order.meta;
   if (order.terms.idempotency_key.empty()) return write;
   write.value->idempotency_key = order.terms.idempotency_key;
-  write.value->tag = session_tag(order.terms, *placed.view);
+  write.value->tag = session_tag(order.terms);
   return write;
 }
 

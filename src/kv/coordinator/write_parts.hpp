@@ -59,8 +59,8 @@ bool has_others(const cluster::Replicas& replicas, NodeId self);
 /// Approximate encoded size.
 std::size_t size_of(const WriteOrder& order);
 
-/// Empty if the idempotency key is opaque, as all are below feature level 4.
-SessionTag session_tag(const WriteTerms& terms, const cluster::View& view);
+/// Empty if the idempotency key is opaque.
+SessionTag session_tag(const WriteTerms& terms);
 /// Whether the write is a first attempt that is older than its timeout, of which `left` remains.
 /// Its client may have sent a retry since, which only a majority is sure to know of.
 bool is_delayed(const SessionTag& tag, WallTime now, Duration left);
@@ -75,7 +75,7 @@ Failure stale_epoch(Epoch epoch, bool indeterminate);
 Failure still_behind();
 /// A removal without a context could read no primary replica.
 Failure nothing_to_remove_from();
-/// With the code on which the origin, of any release, tries the next coordinator.
+/// With the code on which the origin tries the next coordinator.
 Failure left_to_next(Failure failure);
 /// Of a write that its home loop did not queue, or failed to make durable.
 Failure commit_failure(const Error& error, const Lateness& lateness, const Placed& placed,

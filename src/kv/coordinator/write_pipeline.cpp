@@ -1,7 +1,6 @@
 #include "kv/coordinator/write_pipeline.hpp"
 
 #include "base/check.hpp"
-#include "base/feature.hpp"
 #include "cluster/state/names.hpp"
 #include "kv/coordinator/fallback_region.hpp"
 #include "kv/coordinator/typed_orders.hpp"
@@ -65,13 +64,8 @@ bool needs_admission(const writing::PendingWrite& write) {
   return !write.waited_for_links && !write.repeats;
 }
 
-/// Its coordinator would delay a bundle's reply while it reads from other replicas. From
-/// Feature::write_sessions on, it leaves a write out of the bundle instead.
-bool is_forwarded_singly(const writing::PendingWrite& write) {
-  if (write.order.terms.keep_ttl) return true;
-  return !write.placed.view->supports(Feature::write_sessions) &&
-         (!write.order.terms.idempotency_key.empty() || write.lookup == Lookup::reachable);
-}
+/// Its coordinator would delay a bundle's reply while it waits for all other replicas.
+bool is_forwarded_singly(const writing::PendingWrite& write) { return write.order.terms.keep_ttl; }
 
 /// Whether the write is to an indexed document that has several replicas within its scope.
 bool needs_convergence(const writing::PendingWrite& write) {
@@ -332,11 +326,6 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
       if (auto locked = check_restore(*placed.view, order.name);
           locked.has_value() != order.terms.restoring)
         return write->finish(locked.value_or(writing::stale_epoch(order.epoch, false)));
-    // Only at the origin: a coordinator's view may be older.
-    if (auto wrong = check_level(order, placed.view->feature_level()))
-      return write->finish(std::move(*wrong));
-    if (order.terms.attempt != Attempt::first && !placed.view->supports(Feature::write_sessions))
-      order.terms.attempt = Attempt::first;
     order.epoch = changed;  // which the coordinator must have reached
     order.last_resort = write->repeats;
     if (!write->repeats && placed.view->has_regions()) {
@@ -351,8 +340,7 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
   }
   clear_earlier_plan(*write);
   if (placed.bucket->type != cluster::BucketType::value || order.update != Update::replace) {
-    Outcome<std::shared_ptr<const TypedWrite>> typed =
-        typed_write_of(order, *placed.bucket, placed.view->feature_level());
+    Outcome<std::shared_ptr<const TypedWrite>> typed = typed_write_of(order, *placed.bucket);
     if (!typed) return write->finish(typed.error());
     write->typed = std::move(*typed);
   }
@@ -385,8 +373,8 @@ bool WritePipeline::awaits_mark(const WritePtr& write, bool has_quorum) {
 
 bool WritePipeline::is_delayed(const writing::PendingWrite& write) const {
   const TimeSpan time = with_.clocks.span();
-  return writing::is_delayed(writing::session_tag(write.order.terms, *write.placed.view),
-                             time.earliest, write.deadline - time.at);
+  return writing::is_delayed(writing::session_tag(write.order.terms), time.earliest,
+                             write.deadline - time.at);
 }
 
 Task<void> WritePipeline::plan_at(WritePtr write, Epoch epoch, Failure otherwise) {
@@ -493,12 +481,8 @@ void WritePipeline::forward(writing::Group group, const Nursery::Ticket& work) {
   Packer packer = Packer::of_requests(BundleKind::together, group.writes.size());
   const WallTime not_after = with_.clocks.span().by(group.deadline).earliest;
   for (const WritePtr& write : group.writes) {
-    const bool dated =
-        !write->clocks_differ && write->placed.view->supports(Feature::write_sessions);
-    write->order.not_after = dated ? not_after : 0;
-    Message request = write->placed.view->supports(Feature::regions)
-                          ? encode(write->order)
-                          : encode(with_numeric_quorums(write->order, write->demands));
+    write->order.not_after = write->clocks_differ ? 0 : not_after;
+    Message request = encode(write->order);
     if (span && write == group.writes.front()) add_trace(request, span.context());
     packer.add(std::move(request));
   }
@@ -587,9 +571,8 @@ Task<void> WritePipeline::prepare(WritePtr write, Lookup lookup, FirstFetch firs
     write->elsewhere = std::make_unique<LocalObject>(std::move(held.merged));
     write->read_too_few = write->lookup != Lookup::votes;
   } else if (reads_first(write->lookup)) {
-    Outcome<CaughtUp> found =
-        co_await catch_up(with_, placed, write->demands, lookup, deadline, first,
-                          archive_key_of(write->order.terms, *placed.view));
+    Outcome<CaughtUp> found = co_await catch_up(with_, placed, write->demands, lookup, deadline,
+                                                first, archive_key_of(write->order.terms));
     if (!found) co_return reroute(write, found.error());
     // Its origin reaches another replica, which may have what this node cannot read.
     if (!found->majority && write->from_peer && !write->order.last_resort)

@@ -1,6 +1,5 @@
 #include "kv/coordinator/write_terms.hpp"
 
-#include "base/feature.hpp"
 #include "base/hash.hpp"
 #include "cluster/state/names.hpp"
 #include "kv/model/failure.hpp"
@@ -72,22 +71,6 @@ Outcome<WriteDemands> settle_terms(const WriteOrder& order, const Placed& placed
   return demands;
 }
 
-WriteOrder with_numeric_quorums(WriteOrder order, const WriteDemands& demands) {
-  const auto most = [&demands](std::size_t cluster::QuorumList::*count) {
-    std::size_t number = 0;
-    for (const cluster::QuorumList& list : demands.quorums.lists)
-      number = std::max(number, list.*count);
-    return static_cast<unsigned>(std::min(number, demands.quorums.largest().replicas.size()));
-  };
-  const auto is_level = [](std::optional<unsigned> quorum) {
-    return quorum && !cluster::is_number(*quorum);
-  };
-  const bool raises_w = order.w && is_level(order.terms.pw);
-  if (is_level(order.w) || raises_w) order.w = most(&cluster::QuorumList::votes);
-  if (is_level(order.terms.pw)) order.terms.pw = most(&cluster::QuorumList::primaries);
-  return order;
-}
-
 Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDemands& demands) {
   // The expiry is fixed with the dot, so votes would come too late. A context does not help: it
   // names the replaced values without their expiries, and may name one that only one replica has.
@@ -104,15 +87,12 @@ Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDeman
                                                                   : Lookup::none;
   // With require_context the write was accepted because there was nothing to replace.
   const bool repeatable = !order.context && !placed.bucket->require_context;
-  return repeatable && overlap.other_votes && placed.view->supports(Feature::vote_contexts)
-             ? Lookup::votes
-             : Lookup::none;
+  return repeatable && overlap.other_votes ? Lookup::votes : Lookup::none;
 }
 
-std::uint64_t archive_key_of(const WriteTerms& terms, const cluster::View& view) {
+std::uint64_t archive_key_of(const WriteTerms& terms) {
   const std::string& key = terms.idempotency_key;
-  const bool is_opaque = !key.empty() && !parse_session_key(key);
-  return is_opaque && view.supports(Feature::request_archive) ? hash64(key) : 0;
+  return key.empty() || parse_session_key(key) ? 0 : hash64(key);
 }
 
 engine::Durability on_disk(cluster::Durability durability) {
@@ -146,19 +126,6 @@ std::optional<Failure> check_sizes(const WriteOrder& order,
     return invalid_request("the TTL may be at most " + std::to_string(ttl_seconds_max) +
                            " seconds; 0 means no expiry");
   return std::nullopt;
-}
-
-std::optional<Failure> check_level(const WriteOrder& order, unsigned feature_level) {
-  Status able;
-  if (order.update == Update::renew)
-    able = require(feature_level, Feature::field_expiry, "renewing a document");
-  else if (order.update == Update::parts)
-    able = require(feature_level, Feature::field_expiry,
-                   "restoring a document whose fields expire at different times");
-  else if (order.terms.keep_ttl)
-    able = require(feature_level, Feature::keep_ttl, "keeping a key's TTL");
-  if (able) return std::nullopt;
-  return invalid_request(able.error().message);
 }
 
 std::uint64_t ttl_of(const WriteOrder& order, const cluster::BucketProperties& bucket) {

@@ -44,10 +44,6 @@ struct WriteDemands {
 /// Failure invalid_argument with the text of Quorums::error.
 Outcome<WriteDemands> settle_terms(const WriteOrder& order, const Placed& placed);
 
-/// Replaces `majority` and `all` with numbers, for a coordinator below feature level 3. It caps
-/// them at the size of each list, and rejects a number beyond its current list.
-WriteOrder with_numeric_quorums(WriteOrder order, const WriteDemands& demands);
-
 /// How a write without a context learns of earlier writes that its coordinator has missed.
 enum class Lookup : std::uint8_t {
   none,       ///< It need not, or cannot: it replaces only what its coordinator holds.
@@ -63,7 +59,7 @@ inline bool reads_first(Lookup lookup) { return lookup >= Lookup::reachable; }
 inline bool needs_majority(Lookup lookup) { return lookup >= Lookup::majority; }
 
 /// FetchOrder::request_key for the lookup of a write. Only opaque keys need the archive.
-std::uint64_t archive_key_of(const WriteTerms& terms, const cluster::View& view);
+std::uint64_t archive_key_of(const WriteTerms& terms);
 
 /// What the engine must do for it.
 engine::Durability on_disk(cluster::Durability durability);
@@ -71,9 +67,6 @@ engine::Durability on_disk(cluster::Durability durability);
 /// Failure invalid_argument if a part of the write is larger than its bucket, or the format, takes.
 std::optional<Failure> check_sizes(const WriteOrder& order,
                                    const cluster::BucketProperties& bucket);
-
-/// Failure invalid_argument if some member of a cluster at `feature_level` would ignore a term.
-std::optional<Failure> check_level(const WriteOrder& order, unsigned feature_level);
 
 /// How long the write's value lives, in seconds; 0: for ever.
 std::uint64_t ttl_of(const WriteOrder& order, const cluster::BucketProperties& bucket);

@@ -26,7 +26,6 @@ Agreed agree(std::span<const ArcNews> answers, std::size_t majority) {
   std::set<std::string> keys;
   for (const ArcNews& answer : answers) {
     named.add(answer.others);
-    result.ended = result.ended || answer.ended;
     for (const ChangedKey& key : answer.keys) {
       named.add(key.dots);
       if (key.dots.intersects(agreed)) keys.insert(key.data_key);

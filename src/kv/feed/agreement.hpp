@@ -21,7 +21,6 @@ struct Agreed {
   DotSet told;                    ///< Changes that are told by telling of `keys`.
   std::vector<std::string> keys;  ///< Data keys, ascending.
   DotSet lost;                    ///< Changes of keys that nobody here can name any more.
-  bool ended = false;             ///< As in ArcNews, of any of them.
 };
 
 /// What the replicas that answered say of one arc together. `majority` of all that it has.

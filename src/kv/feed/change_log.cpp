@@ -137,7 +137,7 @@ class NewsReader {
   void add_closed_rest(const DotSet& clock, const DotSet& told, const cluster::ClosedBoots* closed,
                        ArcNews& news) const {
     news.seen.add(closed_rest_);
-    // Feature level 1 can encode the rest of a removed node only together with its reported dots.
+    // DotSet::difference() keeps the rest of a removed node together with its reported dots.
     news.seen.add(clock.difference(told).intersection(told));
     if (closed == nullptr) return;
     DotSet writes = told;

@@ -289,14 +289,13 @@ void ChangeReader::finish(Round round, std::vector<KeyChange> changes) {
   Arc& arc = arcs_.at(round.arc);
   if (arc.told) note_success(round.arc);  // otherwise its pages may still be failing
   ArcReport report{round.arc, std::move(changes)};
-  report.closed_boots = round.agreed.ended;
   if (settle_lost(arc, round))
     report.lost = std::move(round.agreed.lost);
   else
     later_[round.arc] = context_.now() + feed_retry_pause;
   if (round.more) later_[round.arc] = context_.now();
   behind_ = behind_ || round.more;
-  if (round.agreed.told.empty() && report.lost.empty() && !report.closed_boots) return;
+  if (round.agreed.told.empty() && report.lost.empty()) return;
   DotSet told = arc.known();
   told.add(round.agreed.told);
   told.add(report.lost);

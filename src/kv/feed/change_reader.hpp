@@ -65,7 +65,6 @@ struct ArcReport {
   ring::Arc arc = 0;
   std::vector<KeyChange> changes{};
   DotSet lost{};               ///< Writes whose keys the dot logs no longer name.
-  bool closed_boots = false;   ///< ArcNews::ended of any replica.
   SharedClock told{};          ///< All writes that have been reported; null during a listing.
   SharedClock listed_since{};  ///< For a page of a listing: PartialListing::since.
 };

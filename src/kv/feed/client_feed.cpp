@@ -4,7 +4,6 @@
 #include "kv/model/failure.hpp"
 #include "kv/model/read_scope.hpp"
 #include "kv/model/types/member_key.hpp"
-#include "kv/replica/log_retention.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/loop_queue.hpp"
 #include "runtime/when_all.hpp"
@@ -171,9 +170,6 @@ void ClientFeed::subscribe(std::shared_ptr<BucketFollower> follower) {
 // `present` is given for a cursor of another region, which may cover writes that have not arrived
 // here. They are reported again when they do: an event in between shows a state without them.
 void ClientFeed::start_after(const FeedCursor& from, const ArcClocks* present) {
-  constexpr auto kept = std::chrono::duration_cast<std::chrono::seconds>(log_kept);
-  const auto log_begins = from.made + static_cast<std::uint64_t>(kept.count());
-  late_ = late_ || (!from.arcs.empty() && log_begins < seconds_now());
   const cluster::View& view = *subscription_->follower().view();
   for (const ring::Arc arc : arcs_in(view)) {
     std::optional<DotSet> known = from.told(arc, view.ring().arc_count());
@@ -303,7 +299,6 @@ Task<void> ClientFeed::collect(Instant deadline) {
       co_await read_own(lists, deadline);
       page_is_next_ = !own_->has_due();
     } else {
-      if (!own_ || own_->next_retry() == Instant::max()) late_ = false;
       Instant until = own_ ? std::min(deadline, own_->next_retry()) : deadline;
       if (round_) until = std::min(until, context_.now() + round_check_interval);
       co_await timer_->wait_until(until);
@@ -384,7 +379,6 @@ void ClientFeed::update() {
         [this](ring::Arc arc, const SharedClock& told) { return subscription_->join(arc, told); });
     if (own_->empty()) {
       own_.reset();
-      late_ = false;
     } else if (own_->refresh_view()) {
       own_->collect();
     }
@@ -421,8 +415,7 @@ void ClientFeed::report(ArcReport report) {
     else
       pending_.events.push_back(std::move(change.event));
   }
-  // What is left of a closed boot was never written, unless it is so old that its rows are gone.
-  if (!report.lost.empty() || (report.closed_boots && late_)) pending_.resync = true;
+  if (!report.lost.empty()) pending_.resync = true;
 }
 
 void ClientFeed::wake() {

@@ -99,7 +99,6 @@ class ClientFeed final : public Feed, private ChangeSink {
   std::unique_ptr<ChangeReader> own_;         // null while all arcs are joined
   Changes pending_;                           // the position includes them
   ValueBacklog backlog_;                      // the position excludes them
-  bool late_ = false;                         // the log may have been trimmed since the cursor
   bool stopped_ = false;
   bool copying_ = false;      // the first copy has not been delivered completely
   bool page_is_next_ = true;  // pages alternate with passes over the changes

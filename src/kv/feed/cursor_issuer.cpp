@@ -1,6 +1,5 @@
 #include "kv/feed/cursor_issuer.hpp"
 
-#include "base/feature.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/replica/log_retention.hpp"
@@ -56,12 +55,6 @@ CursorIssuer::CursorIssuer(Collaborators with, Coordinator& coordinator, std::st
       prefix_(std::move(prefix)) {}
 
 Task<Outcome<std::string>> CursorIssuer::issue(FeedCursor position, Instant deadline) {
-  // Nodes of feature level 1 read version 1 only. They refuse version 2 with a clear error, which
-  // is no worse than a token that they cannot receive or that repeats a page for ever.
-  if (!with_.metadata.view()->supports(Feature::compact_cursors) && !position.listing) {
-    std::string token = encode_cursor_v1(position, bucket_, prefix_);
-    if (fits_request_line(token)) co_return token;
-  }
   std::string whole = encode(position);
   if (whole.size() <= token_size_max) co_return whole;
   if (std::optional<std::string> token = relative_token(position)) co_return *std::move(token);

@@ -7,7 +7,6 @@
 #include "kv/wire/wire_parts.hpp"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 #include <vector>
 #include "kv/feed/cursor_arcs.hpp"
@@ -28,21 +27,9 @@ std::uint32_t name_of(std::string_view bucket, std::string_view prefix) {
   return cursor_hash(bytes, watches);
 }
 
-using Intervals = std::vector<Interval>;
-
-/// Nearly always all of an actor's dots up to one are known: that is an even number. Odd is a count
-/// of intervals, which follow. A range of whole boots has its first boot in place of a length.
-void put_intervals(std::string& out, const Intervals& intervals) {
-  if (intervals.empty()) return put_varint(out, 0);
-  if (intervals.size() == 1 && intervals[0].first == 1 && intervals[0].last <= counter_max / 2)
-    return put_varint(out, intervals[0].last * 2);
-  put_varint(out, intervals.size() * 2 + 1);
-  for (const Interval& interval : intervals) {
-    put_varint(out, interval.first);
-    put_varint(out, interval.since != 0 ? interval.since : interval.last - interval.first);
-  }
-}
-
+/// Version 1. Nearly always all of an actor's dots up to one are known: that is an even number. Odd
+/// is a count of intervals, which follow. A range of whole boots has its first boot in place of a
+/// length.
 bool read_intervals(Reader& reader, const Actor& actor, DotSet& dots, std::size_t& left) {
   const std::uint64_t head = reader.varint();
   if (head == 0) return reader.ok();
@@ -64,26 +51,6 @@ bool read_intervals(Reader& reader, const Actor& actor, DotSet& dots, std::size_
     dots.add(interval);
   }
   return true;
-}
-
-std::vector<Actor> actors_of(const FeedCursor& cursor) {
-  std::set<Actor> actors;
-  for (const auto& [arc, told] : cursor.arcs)
-    if (told)
-      for (const Interval& interval : told->intervals()) actors.insert(interval.actor);
-  return {actors.begin(), actors.end()};
-}
-
-void put_arc(std::string& out, const std::optional<DotSet>& told,
-             const std::vector<Actor>& actors) {
-  out.push_back(told ? 1 : 0);
-  if (!told) return;
-  for (const Actor& actor : actors) {
-    Intervals own;
-    std::ranges::copy_if(told->intervals(), std::back_inserter(own),
-                         [&](const Interval& interval) { return interval.actor == actor; });
-    put_intervals(out, own);
-  }
 }
 
 bool read_arcs(Reader& reader, FeedCursor& cursor) {
@@ -126,8 +93,8 @@ bool read_compact(Reader& reader, std::size_t interval_limit, FeedCursor& cursor
   return read_cursor_arcs(reader, interval_limit, cursor.arcs) && reader.finished();
 }
 
-std::string cursor_head(char version, const FeedCursor& cursor, std::uint32_t name) {
-  std::string bytes(1, version);
+std::string cursor_head(const FeedCursor& cursor, std::uint32_t name) {
+  std::string bytes(1, compact_version);
   put_fixed(bytes, name);
   put_varint(bytes, cursor.n);
   put_varint(bytes, cursor.generation);
@@ -187,7 +154,7 @@ FeedCursor resolved_with(FeedCursor relative, FeedCursor base) {
 
 std::string encode_cursor(const FeedCursor& cursor, std::string_view bucket,
                           std::string_view prefix) {
-  std::string bytes = cursor_head(compact_version, cursor, name_of(bucket, prefix));
+  std::string bytes = cursor_head(cursor, name_of(bucket, prefix));
   put_varint(bytes, (cursor.base ? has_base : 0) | (cursor.listing ? has_listing : 0) |
                         (cursor.region ? has_region : 0));
   if (cursor.region) put_varint(bytes, static_cast<std::uint64_t>(*cursor.region));
@@ -201,22 +168,6 @@ std::string encode_cursor(const FeedCursor& cursor, std::string_view bucket,
     cursor.listing->since.encode(bytes);
   }
   put_cursor_arcs(bytes, cursor.arcs);
-  return seal_cursor(std::move(bytes), watches);
-}
-
-std::string encode_cursor_v1(const FeedCursor& cursor, std::string_view bucket,
-                             std::string_view prefix) {
-  std::string bytes = cursor_head(cursor_version, cursor, name_of(bucket, prefix));
-  const std::vector<Actor> actors = actors_of(cursor);
-  put_varint(bytes, actors.size());
-  for (const Actor& actor : actors) {
-    put_varint(bytes, to_integer(actor.node));
-    put_varint(bytes, actor.boot);
-  }
-  // The arcs are neighbours: one, or all.
-  put_varint(bytes, cursor.arcs.empty() ? 0 : cursor.arcs.begin()->first);
-  put_varint(bytes, cursor.arcs.size());
-  for (const auto& [arc, told] : cursor.arcs) put_arc(bytes, told, actors);
   return seal_cursor(std::move(bytes), watches);
 }
 

@@ -70,12 +70,7 @@ FeedCursor resolved_with(FeedCursor relative, FeedCursor base);
 std::string encode_cursor(const FeedCursor& cursor, std::string_view bucket,
                           std::string_view prefix);
 
-/// The same in version 1, which nodes of feature level 1 read. It is larger, and has no room for
-/// `listing`, `base` and `region`.
-std::string encode_cursor_v1(const FeedCursor& cursor, std::string_view bucket,
-                             std::string_view prefix);
-
-/// Reads both versions. Errors: corruption if it is damaged or has more than `interval_limit`
+/// Also reads version 1. Errors: corruption if it is damaged or has more than `interval_limit`
 /// intervals, unsupported if a later version made it, invalid_argument if it belongs to another
 /// bucket or prefix.
 Result<FeedCursor> decode_cursor(std::string_view token, std::string_view bucket,

@@ -18,7 +18,8 @@ auto tags_field(std::vector<BucketTag>& tags) {
 
 void fields(auto& io, ActivityOrder& v) {
   io(fixed_width(v.run), v.after);
-  if (io.trailing(v.by_bucket)) io(bit_flags(v.by_bucket));
+  bool by_bucket = true;  // without it, release 0.8.0 responds to the writes of all buckets
+  io(bit_flags(by_bucket));
 }
 void fields(auto& io, Activity& v) {
   io(fixed_width(v.run), v.last, sequence_of(v.arcs, arcs_max, at_most(arcs_max - 1)));
@@ -35,8 +36,7 @@ void fields(auto& io, ChangesOrder& v) {
 }
 void fields(auto& io, ChangedKey& v) { io(v.data_key, v.dots); }
 void fields(auto& io, ArcNews& v) {
-  io(at_most(v.arc, arcs_max - 1), bit_flags(v.more, v.ended), v.seen, v.others,
-     at_most(v.keys, keys_max));
+  io(at_most(v.arc, arcs_max - 1), bit_flags(v.more), v.seen, v.others, at_most(v.keys, keys_max));
 }
 
 // Clocks can be too large for the meta.

@@ -18,20 +18,18 @@
 
 namespace ouro::kv {
 
-/// "In which arcs has something changed since?" Answered as soon as there is one, or with none at
-/// the deadline.
+/// "In which arcs has something changed since?" Answered as soon as a bucket that can be watched
+/// was written, or at the deadline.
 struct ActivityOrder {
   static const Rpc<ActivityOrder, struct Activity> rpc;
   std::uint64_t run = 0;    ///< Of the node that is asked, as it last said; 0: not known.
   std::uint64_t after = 0;  ///< The number of the last change that is known.
-  /// Respond before the deadline only if a bucket that can be watched was written.
-  bool by_bucket = false;
 };
 struct Activity {
   std::uint64_t run = 0;  ///< Names this run of the node: in another the numbers begin anew.
   std::uint64_t last = 0;
   std::vector<ring::Arc> arcs;
-  /// For ActivityOrder::by_bucket: those buckets, ascending. Nothing: any may have been written.
+  /// The written buckets that can be watched, ascending. Nothing: any may have been written.
   std::optional<std::vector<BucketTag>> written{};
 };
 
@@ -66,8 +64,6 @@ struct ArcNews {
   DotSet seen;        ///< Beyond what was told.
   bool more = false;  ///< There are so many that not all are here.
   DotSet others;      ///< Of these, writes to other keys.
-  /// `others` has dots of closed boots that may have been writes. Only earlier releases set it.
-  bool ended = false;
   std::vector<ChangedKey> keys;
 };
 

@@ -28,18 +28,16 @@ constexpr Duration quiet_look_interval = std::chrono::milliseconds(500);
 Task<Activity> FeedSource::activity(ActivityOrder order, Instant deadline) {
   Activity told;
   told.run = parts_.run;
-  if (!order.by_bucket) eager_until_ = std::max(eager_until_, deadline);
   while (true) {
     co_await look();
     told.last = activity_.last();
     // Of another run nothing is known here: the asker takes all arcs for changed.
     if (order.run != parts_.run) co_return told;
-    const std::uint64_t urgent = order.by_bucket ? activity_.last_written() : told.last;
-    if (urgent > order.after || closing_ || parts_.clock.now() >= deadline) break;
+    if (activity_.last_written() > order.after || closing_ || parts_.clock.now() >= deadline) break;
     co_await sleep_until(parts_.clock, std::min(deadline, look_again_));
   }
   // Also at the deadline: the asker continues after `last`, and would never hear of these arcs.
-  if (order.by_bucket) told.written = activity_.written_since(order.after);
+  told.written = activity_.written_since(order.after);
   const std::set<ring::Arc> arcs =
       activity_.since(order.after, parts_.metadata.view()->ring().arc_count());
   told.arcs.assign(arcs.begin(), arcs.end());
@@ -53,7 +51,7 @@ Task<void> FeedSource::look() {
   look_again_ = now + look_interval;
   if (looking_) co_return;  // the lane may finish two reads in either order
   const std::vector<BucketTag> written = take_written();
-  if (written.empty() && now < quiet_until_ && now > eager_until_) co_return;
+  if (written.empty() && now < quiet_until_) co_return;
   quiet_until_ = now + quiet_look_interval;
   const engine::Sequence newest = parts_.db.snapshot()->sequence();
   if (newest == looked_at_) co_return activity_.note_written(written);

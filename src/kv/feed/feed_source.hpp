@@ -51,8 +51,7 @@ class FeedSource {
   ArcActivity activity_;
   engine::Sequence looked_at_ = 0;  // the state of the database
   Instant look_again_{};
-  Instant quiet_until_{};  // until then, only a write to a watched bucket has the clocks read,
-  Instant eager_until_{};  // unless a request without `by_bucket` is open
+  Instant quiet_until_{};  // until then, only a write to a watched bucket has the clocks read
   std::vector<std::uint64_t> writes_seen_;  // by home loop; see WatchedWrites
   LoopSemaphore disk_reads_{64};
   bool looking_ = false;

@@ -69,7 +69,7 @@ bool pass_arc(IdleFollowers& followers, const ArcTold& asked, const std::vector<
               std::size_t votes) {
   const bool has_quorum = !answers.empty() && answers.size() >= votes;
   Agreed agreed = has_quorum ? agree(answers, votes) : Agreed();
-  if (!has_quorum || !agreed.lost.empty() || agreed.ended) {
+  if (!has_quorum || !agreed.lost.empty()) {
     leave_to_followers(followers, asked.arc);
     return true;
   }

@@ -1,6 +1,5 @@
 #include "kv/feed/pulse.hpp"
 
-#include "base/feature.hpp"
 #include "kv/feed/news_round.hpp"
 #include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
@@ -94,7 +93,6 @@ Task<void> Pulse::follow(NodeId node) {
   ActivityOrder order;
   // A closed source responds without suspending, so asking it again would never yield the loop.
   while (!source_.is_closed() && !listeners_.empty() && is_followed(node)) {
-    order.by_bucket = with_.metadata.view()->supports(Feature::idle_watches);
     Result<Activity> told = co_await ask(node, order);
     if (!told) {
       co_await sleep_until(with_.loop.clock(), with_.loop.clock().now() + pulse_retry_pause);

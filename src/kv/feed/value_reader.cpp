@@ -33,7 +33,7 @@ Outcome<Found> record_in(const Outcome<MergedArc>& arc, const Placed& placed, Wa
   const auto key = std::ranges::lower_bound(arc->keys, placed.data_key, {}, &MergedKey::data_key);
   if (key == arc->keys.end() || key->data_key != placed.data_key) return found;
   std::string record;
-  const Result<bool> exists = append_shown(*key, *placed.bucket, *placed.view, now, record);
+  const Result<bool> exists = append_shown(*key, *placed.bucket, now, record);
   if (!exists) return local_failure(exists.error());
   if (*exists) found.values.emplace_back().value = SharedBytes(std::move(record));
   return found;

@@ -1,6 +1,5 @@
 #include "kv/feed/watch_path.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/state/families.hpp"
 #include "kv/feed/client_feed.hpp"
 #include "kv/model/failure.hpp"
@@ -37,12 +36,6 @@ Task<Outcome<std::unique_ptr<Feed>>> WatchPath::watch(Watch request) {
       locked && !request.records)
     co_return *std::move(locked);
   if (!bucket.watch) co_return not_watched(request.bucket);
-  // A client moves between nodes, and those of earlier releases would leave the values out.
-  if (request.values) {
-    const Status able =
-        require(view->feature_level(), Feature::watch_values, "a watch with values");
-    if (!able) co_return invalid_request(able.error().message);
-  }
 
   auto feed = std::make_unique<ClientFeed>(context_, coordinator_, request, bucket);
   std::optional<FeedCursor> from;

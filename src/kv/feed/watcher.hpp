@@ -31,7 +31,8 @@ struct ChangeEvent {
   std::string record{};
 
   // Only in strong buckets:
-  /// The commit stamp. 0 in a first copy and below Feature::history, where `cause` is unknown.
+  /// The commit stamp. 0 in a first copy and for stored changes without one, where `cause` is
+  /// unknown.
   WallTime time = 0;
   std::string txn{};  ///< The same in all events of one transaction.
   ChangeCause cause = ChangeCause::write;

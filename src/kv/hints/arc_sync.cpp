@@ -1,6 +1,5 @@
 #include "kv/hints/arc_sync.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/fan_out.hpp"
 #include "cluster/state/holder_sets.hpp"
 #include "kv/flow/epochs.hpp"
@@ -64,8 +63,6 @@ Task<Result<std::shared_ptr<const cluster::View>>> view_with_holders_of(
   const bool reached = co_await reach_epoch(parts.metadata, parts.loop.clock(), epoch, deadline);
   if (!reached) co_return Error{ErrorCode::stale_epoch, "the node's metadata is behind"};
   std::shared_ptr<const cluster::View> view = parts.metadata.view();
-  if (!view->supports(Feature::arc_holders))
-    co_return feature_error(Feature::arc_holders, "a sync of single arcs");
   if (view->parts().holders.changed_at > epoch)
     co_return Error{ErrorCode::stale_epoch, "the holders of arcs have changed"};
   co_return view;

@@ -16,7 +16,7 @@
 namespace ouro::kv {
 
 /// The current view, once it has reached `epoch`. Errors: stale_epoch if it does not in time, or if
-/// the holders have changed since; unsupported below Feature::arc_holders.
+/// the holders have changed since.
 Task<Result<std::shared_ptr<const cluster::View>>> view_with_holders_of(
     const HintService::Parts& parts, Epoch epoch, Instant deadline);
 

@@ -1,6 +1,5 @@
 #include "kv/hints/fallback_choice.hpp"
 
-#include "base/feature.hpp"
 #include "kv/hints/hint_wire.hpp"
 #include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
@@ -85,8 +84,7 @@ FallbackChoice::FallbackChoice(HintCollaborators with, const Placed& placed, Dot
       view_(placed.view),
       arc_(placed.arc),
       sloppy_(terms.sloppy),
-      refers_(terms.coordinates && casts_no_vote(placed.replicas, with.self) &&
-              view_->supports(Feature::merged_hints)) {
+      refers_(terms.coordinates && casts_no_vote(placed.replicas, with.self)) {
   hint_.data_key = placed.data_key;
   hint_.n = placed.arc.n;
   hint_.dot = dot;

@@ -19,7 +19,6 @@
 
 namespace ouro::kv {
 
-/// All forms but `write` need Feature::merged_hints.
 enum class HintForm : std::uint8_t {
   write,      ///< The frame of one write (R5), unchanged.
   merged,     ///< The merge of a key's frames. It may be a vote of each of those writes.

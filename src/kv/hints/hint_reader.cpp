@@ -116,10 +116,10 @@ Task<Result<std::optional<SharedBytes>>> HintReader::read(std::string key) {
   co_return co_await std::move(reading);
 }
 
-// Below Feature::merged_hints, while all replicas of a hot key are away each of its writes leaves
-// hints, and looks for those before it. But each tells all that its coordinator knew of the key. So
-// of those that one run of a node wrote the last ones tell nearly all, and only what they do not
-// know of is read besides: writes of the same moment, which did not see each other.
+// Releases up to 0.7.0 stored a hint for each write, so a hot key may have very many in the form
+// `write`. But each tells all that its coordinator knew of the key. So of those that one run of a
+// node wrote the last ones tell nearly all, and only what they do not know of is read besides:
+// writes of the same moment, which did not see each other.
 Result<KeptObject> HintReader::find(const std::vector<NodeId>& targets,
                                     const std::string& data_key) const {
   Merged merged;

@@ -182,8 +182,7 @@ Task<Status> HintSender::tell_of_dropped(Round& round) {
   const BulkCall bulk{round.target, PeerLane::bulk, answer_within, [this] { return closing(); }};
   const HintControl order{HintControl::Verb::dropped, round.target};
   Status heard = co_await call(parts_.loop.peers(), parts_.loop.clock(), bulk, order);
-  // An earlier version waits for what never comes until it has missed it for long.
-  if (!heard && heard.error().code != ErrorCode::unsupported) co_return heard;
+  if (!heard) co_return heard;
   round.told = dropped;
   co_return Status();
 }

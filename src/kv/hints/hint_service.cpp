@@ -1,6 +1,5 @@
 #include "kv/hints/hint_service.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/fan_out.hpp"
 #include "cluster/state/holder_sets.hpp"
 #include "kv/flow/epochs.hpp"
@@ -68,7 +67,7 @@ const HintService::Shard& HintService::shard_of(NodeId target) const {
 Task<Status> HintService::keep(Hint hint) {
   const Result<HintKey> key = parse_hint_key(hint_key(hint));
   if (!key) co_return key.error();
-  if (parts_.metadata.view()->supports(Feature::merged_hints)) hint = mergeable(std::move(hint));
+  hint = mergeable(std::move(hint));
   const std::string data_key = hint.data_key;
   parts_.reader.changed(1);
   parts_.reader.note_arrival();

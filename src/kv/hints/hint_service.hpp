@@ -51,9 +51,8 @@ class HintService final : public Hints {
   };
   explicit HintService(Parts parts) : parts_(std::move(parts)) {}
 
-  /// HintStore::keep(), wherever the target's store is; from Feature::merged_hints, as mergeable().
-  /// Error denied: this node is about to leave, has no part in the ring yet, or is not assigned to
-  /// the arc (R20).
+  /// HintStore::keep() of mergeable(hint), wherever the target's store is. Error denied: this node
+  /// is about to leave, has no part in the ring yet, or is not assigned to the arc (R20).
   Task<Status> keep(Hint hint);
   HintReader& reader() { return parts_.reader; }
 

@@ -59,15 +59,10 @@ Result<KeepOrder> decode_keep(const Message& message) {
   return KeepOrder{epoch, std::move(*hint)};
 }
 
-/// Small rows are mostly names and clocks, which repeat. Only a merged hint proves that the
-/// receiver has Feature::merged_hints.
+/// Small rows are mostly names and clocks, which repeat.
 bool is_worth_compressing(const DeliverOrder& order, std::size_t bytes) {
   constexpr std::size_t small_row = 4096;
-  return bytes <= order.rows.size() * small_row &&
-         std::ranges::any_of(order.rows, [](const HintRow& row) {
-           const Result<HintKey> key = parse_hint_key(row.key);
-           return key && key->form == HintForm::merged;
-         });
+  return bytes <= order.rows.size() * small_row;
 }
 
 // The meta has the key and size of each row; the values are the attachment.

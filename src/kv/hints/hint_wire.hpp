@@ -59,7 +59,7 @@ struct HintControl {
   NodeId target{};  ///< NodeId{0}: all.
 };
 
-/// Asks a holder to pass on all writes that it has of some arcs. Needs Feature::arc_holders.
+/// Asks a holder to pass on all writes that it has of some arcs.
 struct ArcSyncOrder {
   static const Rpc<ArcSyncOrder, struct PendingArcs> rpc;
   Epoch epoch = 0;  ///< The holders must be those of this epoch.

@@ -79,8 +79,8 @@ class Hints {
   virtual Task<Status> sync(NodeId target, SyncMode mode, Instant deadline) = 0;
 
   /// Completes when all owners of `arcs` durably have every write of them that any holder except
-  /// `without` had once it had reached `epoch`. Needs Feature::arc_holders. Errors: stale_epoch if
-  /// the holders have changed since `epoch`; busy, with the node or the change that is in the way.
+  /// `without` had once it had reached `epoch`. Errors: stale_epoch if the holders have changed
+  /// since `epoch`; busy, with the node or the change that is in the way.
   virtual Task<Status> sync_owners(cluster::ArcBitmap arcs, NodeId without, Epoch epoch,
                                    Instant deadline) = 0;
 };

@@ -31,7 +31,7 @@ Task<Status> BucketSweep::sweep_if_due() {
   const Result<std::uint64_t> swept = co_await std::move(reading);
   if (!swept) co_return swept.error();
   if (*swept >= newest) {
-    may_lack_places_ = false;
+    note_places_complete();
     co_return Status();
   }
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();  // as new, or newer
@@ -44,10 +44,15 @@ Task<Status> BucketSweep::sweep_if_due() {
   if (!*indexed) co_return Error{ErrorCode::busy, "the key index is being built"};
   // Commits are ordered, so this one makes the writes that are queued before it visible.
   Status done = co_await record_swept(parts_.db, *swept);
-  if (done) done = co_await sweep(view, may_lack_places_);
+  if (done) done = co_await sweep(view, parts_.may_lack_places);
   if (!done || closing()) co_return done;  // the next step begins again
-  may_lack_places_ = false;
+  note_places_complete();
   co_return co_await record_swept(parts_.db, newest);
+}
+
+void BucketSweep::note_places_complete() {
+  if (std::exchange(parts_.may_lack_places, false) && parts_.on_whole_sweep)
+    parts_.on_whole_sweep();
 }
 
 Task<Status> BucketSweep::sweep(std::shared_ptr<const cluster::View> view, bool whole_table) {

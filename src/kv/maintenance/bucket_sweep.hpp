@@ -5,7 +5,6 @@
 // of all dropped generations (kv/storage/bucket_places.hpp) and removes their keys.
 #pragma once
 
-#include "base/feature.hpp"
 #include "base/lane.hpp"
 #include "cluster/administration.hpp"
 #include "cluster/state/view.hpp"
@@ -17,6 +16,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -34,6 +34,11 @@ class BucketSweep final : public Worker {
     Governor& governor;
     /// The longest time from a drop to the start of its sweep, unless another sweep is running.
     Duration interval = std::chrono::seconds(10);
+    /// The first sweep must read the whole table. Releases up to 0.3.0 remove all rows of dropped
+    /// places when they shut down during a sweep.
+    bool may_lack_places = false;
+    /// With `may_lack_places`: called once, on `loop`, when that sweep is durable or none was due.
+    std::function<void()> on_whole_sweep{};
   };
   explicit BucketSweep(Parts parts);
 
@@ -45,10 +50,9 @@ class BucketSweep final : public Worker {
   Task<Status> sweep_if_due();
   /// `whole_table`: also reads where no place is recorded.
   Task<Status> sweep(std::shared_ptr<const cluster::View> view, bool whole_table);
+  void note_places_complete();
 
   Parts parts_;
-  // Releases up to 0.3.0 remove all rows of dropped places when they shut down during a sweep.
-  bool may_lack_places_ = !parts_.metadata.view()->supports(Feature::identity_v5);
   std::atomic<std::uint64_t> removed_ = 0;
 };
 

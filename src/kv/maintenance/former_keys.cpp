@@ -1,6 +1,5 @@
 #include "kv/maintenance/former_keys.hpp"
 
-#include "base/feature.hpp"
 #include "base/hash.hpp"
 #include "cluster/state/holder_sets.hpp"
 #include "kv/model/failure.hpp"
@@ -115,7 +114,7 @@ bool FormerKeys::is_drained(const FormerKey& key) const {
 bool FormerKeys::is_draining(const cluster::View& view, const std::string& bucket) const {
   const cluster::BucketProperties& properties = view.bucket(bucket);
   return properties.former != 0 && properties.type == cluster::BucketType::value &&
-         view.supports(Feature::former_tombstones) && !is_drained(properties);
+         !is_drained(properties);
 }
 
 Task<Status> FormerKeys::prepare(std::span<GuardedWrite> writes, Instant deadline) {

@@ -1,7 +1,6 @@
 #include "kv/maintenance/former_replicas.hpp"
 
 #include "base/coding.hpp"
-#include "base/feature.hpp"
 #include "base/hash.hpp"
 #include "cluster/fan_out.hpp"
 #include "kv/flow/epochs.hpp"
@@ -134,7 +133,6 @@ Task<Status> FormerReplicas::edit(const FormerKey& key, DotSet removed, Instant 
   Status done = Error{ErrorCode::unreachable, "no replica of the former generation is reachable"};
   for (const NodeId owner : owners) {
     if (!with.responds(owner)) continue;
-    if (owner != with.self && !key.view->supports(Feature::former_tombstones)) continue;
     const Instant now = with.loop.clock().now();
     done = co_await ask_owner(with, owner, order, here, now + (deadline - now) / 2);
     if (done) break;

@@ -1,4 +1,4 @@
-// The messages about a bucket's former generation. They need Feature::former_tombstones.
+// The messages about a bucket's former generation.
 #pragma once
 
 #include "base/node_id.hpp"

@@ -1,6 +1,5 @@
 #include "kv/maintenance/history_trimmer.hpp"
 
-#include "base/feature.hpp"
 #include "kv/hints/arc_sync.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -37,7 +36,7 @@ Task<WorkerStep> HistoryTrimmer::step() {
   Clocks earlier = std::exchange(synced_once_, take_requested_clocks());
   const auto cannot_sync = [&](const Clocks::value_type& entry) {
     const ArcId arc = entry.first;
-    return !view->supports(Feature::arc_holders) || arc.arc_count() != view->ring().arc_count() ||
+    return arc.arc_count() != view->ring().arc_count() ||
            !view->replicas(arc.arc, arc.n).contains(with_.self) ||
            with_.reader.rebuilding().covers(arc);
   };

@@ -1,6 +1,5 @@
 #include "kv/maintenance/leftover_reporter.hpp"
 
-#include "base/feature.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
@@ -31,8 +30,7 @@ Task<WorkerStep> LeftoverReporter::step() {
 
 Task<Status> LeftoverReporter::report() {
   const std::shared_ptr<const cluster::View> view = with_.metadata.view();
-  if (!view->supports(Feature::arc_holders) || !view->parts().leftovers.contains(with_.self))
-    co_return Status();
+  if (!view->parts().leftovers.contains(with_.self)) co_return Status();
   const Status settled = co_await with_.hints.check_settled(view);
   if (!settled || closing()) co_return settled;
   cluster::CommandBody command = cluster::Settled{with_.self, view->epoch()};

@@ -1,6 +1,5 @@
 #include "kv/maintenance/sync_barrier.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/state/holder_sets.hpp"
 #include "kv/hints/hint_service.hpp"
 #include "kv/repair/region_backlog.hpp"
@@ -97,9 +96,6 @@ Task<WorkerStep> SyncBarrier::step() {
   if (FormerKeys::may_exist(*view) && !view->target())
     surveyed = co_await parts_.former_keys.find_drained(view);
   if (!stays || !in_pass_ || closing()) co_return WorkerStep::of(surveyed, interval);
-  if (!view->supports(Feature::arc_holders))
-    if (const Status possible = check_whole_node_can_sync(*view); !possible)
-      co_return WorkerStep::of(possible, interval);
   WorkerStep passed = co_await continue_pass(view);
   WorkerStep survey = WorkerStep::of(surveyed, interval);
   co_return !surveyed && survey.state > passed.state ? std::move(survey) : std::move(passed);
@@ -185,39 +181,9 @@ Task<PendingArcs> SyncBarrier::sync_arcs(const cluster::View& view, ArcSync& syn
   if (has_counters_or_documents(view)) rounds = ArcSync::two_way_rounds;
   for (const ArcSync::Round round : rounds) {
     if (closing() || sync.passed().empty()) break;
-    if (view.supports(Feature::arc_holders)) {
-      co_await sync.run(round, round_deadline(view));
-      continue;
-    }
-    const Status synced = co_await sync_whole_node(view, round);
-    if (!synced) co_return PendingArcs{sync.passed(), synced.error().message};
+    co_await sync.run(round, round_deadline(view));
   }
   co_return sync.pending();
-}
-
-Status SyncBarrier::check_whole_node_can_sync(const cluster::View& view) const {
-  if (view.target()) return Error{ErrorCode::busy, "a topology change is running"};
-  if (parts_.arrivals.suffice(parts_.with.loop.clock().now()))
-    return Error{ErrorCode::busy, "hints are being delivered to this node"};
-  for (const cluster::Node& node : view.nodes())
-    if (node.id != parts_.with.self && view.may_hold(node) &&
-        !parts_.with.loop.peers().reachable(node.id))
-      return Error{ErrorCode::unreachable, node.name + " is unreachable"};
-  return {};
-}
-
-/// A round with the messages of older releases, which succeeds or fails for all arcs together.
-Task<Status> SyncBarrier::sync_whole_node(const cluster::View& view, ArcSync::Round round) {
-  const HintCollaborators& with = parts_.with;
-  if (round == ArcSync::Round::former_holders) co_return Status();  // a part of Hints::sync()
-  if (round == ArcSync::Round::holders)
-    co_return co_await with.hints.sync(with.self, SyncMode::all, round_deadline(view));
-  for (const cluster::Node& node : view.nodes()) {
-    if (node.id == with.self || !view.is_in_ring(node) || closing()) continue;
-    const Status pushed = co_await with.hints.bring_level(node.id, round_deadline(view));
-    if (!pushed) co_return pushed;
-  }
-  co_return Status();
 }
 
 }  // namespace ouro::kv

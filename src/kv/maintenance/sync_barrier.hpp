@@ -10,7 +10,6 @@
 #include "base/published.hpp"
 #include "engine/db.hpp"
 #include "kv/hints/arc_sync.hpp"
-#include "kv/hints/hint_arrivals.hpp"
 #include "kv/hints/hint_service.hpp"
 #include "kv/maintenance/former_keys.hpp"
 #include "kv/repair/region_report.hpp"
@@ -27,7 +26,6 @@ class SyncBarrier final : public Worker {
  public:
   struct Parts {
     HintCollaborators with;
-    const HintArrivals& arrivals;
     ExpiryHorizon& horizon;
     FormerKeys& former_keys;
     Duration round{};  ///< Of anti-entropy (RepairLimits::interval), which does the work.
@@ -48,8 +46,6 @@ class SyncBarrier final : public Worker {
   Task<WorkerStep> continue_pass(std::shared_ptr<const cluster::View> view);
   Instant round_deadline(const cluster::View& view) const;
   Task<PendingArcs> sync_arcs(const cluster::View& view, ArcSync& sync);
-  Status check_whole_node_can_sync(const cluster::View& view) const;
-  Task<Status> sync_whole_node(const cluster::View& view, ArcSync::Round round);
 
   Parts parts_;
   Instant due_;  // of the next pass

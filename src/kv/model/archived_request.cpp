@@ -155,7 +155,7 @@ std::optional<ArchivedRequest> recorded_request(const std::vector<Sibling>& live
   const auto has_key = [key](std::uint64_t other, const SessionTag&) { return other == key; };
   for (const Sibling& entry : live) collect_requests(entry, has_key, found);
   if (found.empty()) return std::nullopt;
-  found.front().amount = 0;  // a retry does not need it, and release 0.5.0 cannot decode it
+  found.front().amount = 0;  // a retry does not need it
   return found.front();
 }
 

@@ -25,7 +25,7 @@ struct ArchivedRequest {
   bool opaque = false;
   std::uint64_t slot = 0;    ///< As in CounterAttempt.
   ShareSequence sequence{};  ///< As in CounterAttempt.
-  std::int64_t amount = 0;   ///< Of an add, from Feature::archive_lookups; otherwise 0.
+  std::int64_t amount = 0;   ///< Of an add; otherwise 0.
 
   /// Whether a retry at `now` (TimeSpan::steady) is recognized by it.
   bool answers_retries(std::uint64_t now) const;

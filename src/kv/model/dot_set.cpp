@@ -101,7 +101,7 @@ class IntervalCutter {
   }
 
   /// Whether too many boots would be left to list, and no timed boot shows that the cluster can
-  /// read them as one interval. A removed node is closed up to the largest boot at any level.
+  /// read them as one interval. A removed node is closed up to the largest boot.
   bool stays_closed(const Interval& left) const {
     const Boot last = left.actor.boot;
     if (left.since != 0 || std::uint64_t{hole_->actor.boot} + listed_boots_max >= last)

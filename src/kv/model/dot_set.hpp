@@ -56,8 +56,8 @@ class DotSet {
   void add_closed(const Actor& last);
   void subtract(const DotSet& other);
   /// What is here and not in `other`. (Where that leaves more than 65,536 boots of a closed
-  /// beginning, and feature level 1 has no form for them, it keeps all of that beginning: more than
-  /// is right, but no unbounded work.)
+  /// beginning, and none of them is timed, it keeps all of that beginning: more than is right, but
+  /// no unbounded work.)
   DotSet difference(const DotSet& other) const;
   DotSet intersection(const DotSet& other) const;  ///< What is in both.
 

@@ -8,8 +8,7 @@
 namespace ouro::kv {
 
 /// As DotSet::difference(), which keeps all dots of a removed node unless `holes` has a timed boot
-/// of it; a node's first boot is never timed. Release 0.1.0 may be unable to decode the result, so
-/// it must not be stored or sent to a peer at feature level 1.
+/// of it; a node's first boot is never timed.
 inline DotSet exact_difference(const DotSet& dots, const DotSet& holes) {
   DotSet ends;  // the last dot of each removed node, which counts as a timed boot
   for (const Interval& interval : dots.intervals())

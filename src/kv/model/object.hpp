@@ -99,7 +99,7 @@ struct Sibling {
   bool removed = false;
   EntryKind kind = EntryKind::value;
   /// How far the stamp was ahead of the time of the write, in microseconds. Stamps never go back,
-  /// so they lead after a clock was corrected. 0 for small leads, and below feature level 2.
+  /// so they lead after a clock was corrected. 0 for small leads.
   std::uint64_t stamp_lead = 0;
   SessionTag tag{};  ///< Of `idempotency_key`.
   /// The highest birth among the records that this entry or its predecessors have evicted.

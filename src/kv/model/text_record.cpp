@@ -443,18 +443,16 @@ FoldedDocument folded_document(const Sibling& root) {
           root.value.part(offset_in(root.value, parts.text))};
 }
 
-SharedBytes encode_frame_head(const std::vector<Sibling>& live, bool allows_text) {
-  std::optional<SharedBytes> text = allows_text ? encode_text_record(live, {}) : std::nullopt;
+SharedBytes encode_frame_head(const std::vector<Sibling>& live) {
+  std::optional<SharedBytes> text = encode_text_record(live, {});
   return text ? *std::move(text) : encode_record_head(live, {});
 }
 
-std::vector<SharedBytes> stored_record(const Object& object, const SharedBytes& head,
-                                       bool allows_text) {
-  if (allows_text && is_text_record(head)) return {head};
-  if (allows_text)
-    if (std::optional<SharedBytes> text = encode_text_record(object.live, object.rest))
-      return {*std::move(text)};
-  if (head.empty() || is_text_record(head)) return encode_record(object);
+std::vector<SharedBytes> stored_record(const Object& object, const SharedBytes& head) {
+  if (is_text_record(head)) return {head};
+  if (std::optional<SharedBytes> text = encode_text_record(object.live, object.rest))
+    return {*std::move(text)};
+  if (head.empty()) return encode_record(object);
   return record_pieces(head, object.live);
 }
 

@@ -35,12 +35,11 @@ Status unfold(std::vector<Sibling>& live);
 /// The error that unfold() would return, at a fraction of its cost.
 Status validate_folded(const std::vector<Sibling>& live);
 
-/// As encode_record_head() without a rest. With `allows_text` (Feature::document_text) it is the
-/// whole text record if the entries have one; record_pieces() then adds nothing.
-SharedBytes encode_frame_head(const std::vector<Sibling>& live, bool allows_text);
+/// As encode_record_head() without a rest. It is the whole text record if the entries have one;
+/// record_pieces() then adds nothing.
+SharedBytes encode_frame_head(const std::vector<Sibling>& live);
 /// The record to store for `object`. `head` is empty, or was made or received for the same object.
-std::vector<SharedBytes> stored_record(const Object& object, const SharedBytes& head,
-                                       bool allows_text);
+std::vector<SharedBytes> stored_record(const Object& object, const SharedBytes& head);
 
 /// merge() for two validated folded documents, if its result is the frame's document without a
 /// rest, and no field is newer than its root. Otherwise changes nothing and returns nothing.

@@ -1,6 +1,5 @@
 #include "kv/rebuild/lost_dot_closer.hpp"
 
-#include "base/feature.hpp"
 #include "kv/maintenance/agreement_poll.hpp"
 #include "runtime/coroutine.hpp"
 
@@ -38,7 +37,7 @@ LostDotCloser::LostDotCloser(BootCloser::Parts parts, HomeStore& home, const Reb
 LostDotCloser::LostDots LostDotCloser::find_lost_dots() const {
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
   LostDots lost;
-  if (!view->supports(Feature::lost_dot_closing) || view->target()) return lost;
+  if (view->target()) return lost;
   const HomeState& state = home_.state();
   for (const auto& [id, arc] : state.arcs) {
     if (arc.lives == 0 || arc.counter == 0 || arc.dropping || gate_.covers(id)) continue;

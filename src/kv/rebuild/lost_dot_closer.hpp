@@ -19,7 +19,7 @@
 
 namespace ouro::kv {
 
-/// For the arcs that are at home on one loop. Needs feature level 3. Borrows its parts.
+/// For the arcs that are at home on one loop. Borrows its parts.
 class LostDotCloser final : public Worker {
  public:
   LostDotCloser(BootCloser::Parts parts, HomeStore& home, const RebuildGate& gate);

@@ -38,9 +38,8 @@ Word hash_rests(engine::Db& db, ArcId arc, const std::optional<DotSet>& only,
 
 // Of the sealed dots that only the stream record has, range by range; 0 if there are none. It is
 // part of the closing digest, so that watches notice writes that no dot log has named.
-std::uint64_t hash_record(const cluster::View& view, ArcId arc, const Passed& record,
-                          const DotSet& seen, const DotSet& boots) {
-  if (!view.supports(Feature::range_streams)) return 0;
+std::uint64_t hash_record(ArcId arc, const Passed& record, const DotSet& seen,
+                          const DotSet& boots) {
   std::uint64_t sum = 0;
   for (const Stretch& stretch : record_beyond(arc, record, seen)) {
     const DotSet sealed = stretch.clock.intersection(boots);
@@ -91,8 +90,7 @@ Task<Result<Agreement>> BootAgreement::agree(DotSet boots) {
     const Word rests = co_await rests_of(arc, std::move(sealed));
     if (!rests) co_return rests.error();
     const std::uint64_t seen = clock->intersection(boots).hash();
-    agreement.arcs.push_back(
-        {arc, seen + hash_record(*arcs_.view(), arc, record, *clock, boots), *rests});
+    agreement.arcs.push_back({arc, seen + hash_record(arc, record, *clock, boots), *rests});
     const OwnedArc* const owned = arcs_.find(arc);
     if (*rests != 0 && owned != nullptr) rests_wanted_[arc] = owned->readers;
   }
@@ -128,8 +126,8 @@ Task<Status> BootAgreement::take_closed(const cluster::ClosedBoots& closed) {
       if (arcs_.find(arc) == nullptr) continue;
       std::uint64_t of_clock = digest.hash;
       if (const Passed record = parts_.home.streams().record_of(arc); !record.empty())
-        of_clock -= hash_record(*arcs_.view(), arc, record,
-                                parts_.home.state().arcs.find(arc)->second.seen, boots);
+        of_clock -=
+            hash_record(arc, record, parts_.home.state().arcs.find(arc)->second.seen, boots);
       const Status taken = co_await parts_.home.upkeep().close_boots(arc, boots, of_clock);
       if (!taken) all = taken;
     }

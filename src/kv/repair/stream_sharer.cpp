@@ -15,7 +15,7 @@ constexpr int sharing_intervals = 5;
 }  // namespace
 
 void StreamSharer::start_round(Nursery& nursery) {
-  if (parts_.loop.clock().now() < due_ || !arcs_.view()->supports(Feature::range_streams)) return;
+  if (parts_.loop.clock().now() < due_) return;
   due_ = Instant::max();
   nursery.spawn(share_all());
 }

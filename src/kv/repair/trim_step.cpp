@@ -19,7 +19,7 @@ void trim_row(TrimStep& step, const LoggedRow& row, const RetentionPolicy& polic
 }
 
 void finish_summary(TrimStep& step, const TrimInput& input) {
-  if (input.policy.summarizes(input.arc))
+  if (input.policy.watches(input.arc))
     step.summary.prune();
   else
     step.summary = {};
@@ -66,9 +66,8 @@ TrimStep release_rows(const TrimInput& input, Instant now, WallTime wall) {
 
 TrimStep expire_rows(const TrimInput& input, const std::set<BucketHash>& buckets) {
   TrimStep step{{}, input.summary, {}};
-  const bool all = buckets.contains(RetentionPolicy::all_rows);
   for (const LoggedRow& row : input.rows)
-    if (all || (row.bucket && buckets.contains(*row.bucket))) trim_row(step, row, input.policy);
+    if (row.bucket && buckets.contains(*row.bucket)) trim_row(step, row, input.policy);
   finish_summary(step, input);
   return step;
 }

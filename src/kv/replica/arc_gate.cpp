@@ -292,7 +292,7 @@ Status ArcGate::give_parts(ArcId id, ArcState& arc, const cluster::View& view) {
   const Result<bool> copied = parts.empty() ? Result<bool>(true) : copy_log(batch, id, parts, view);
   if (!copied) return copied.error();
   std::map<ArcId, DotSet> inherited;
-  if (!*copied && view.supports(Feature::range_streams))
+  if (!*copied)
     for (const ArcId part : parts) inherited[part] = arc.seen;
   for (const auto& [part, dots] : inherited)
     batch.put(clocks_table, inherited_key(part), encode_clock(dots));
@@ -324,7 +324,7 @@ Status ArcGate::give_parts(ArcId id, ArcState& arc, const cluster::View& view) {
 /// ArcUpkeep::copy_inherited_log() then does it.
 Result<bool> ArcGate::copy_log(engine::Batch& batch, ArcId from, const std::vector<ArcId>& parts,
                                const cluster::View& view) const {
-  const std::size_t rows_max = view.supports(Feature::range_streams) ? 128 : 1024;
+  constexpr std::size_t rows_max = 128;
   const auto copy = [&](const Dot& dot, std::string_view data_key) {
     const std::optional<ArcId> now = parted(view, from, data_key);
     for (const ArcId part : parts)

@@ -1,7 +1,6 @@
 #include "kv/replica/dot_journal.hpp"
 
 #include "base/check.hpp"
-#include "base/feature.hpp"
 #include "kv/flow/committed.hpp"
 #include "kv/storage/tables.hpp"
 #include "runtime/on_lane.hpp"
@@ -60,7 +59,6 @@ void DotJournal::follow_view() {
   families_ = view_->families();
   has_watches_ =
       std::erase_if(families_, [this](unsigned family) { return view_->watches(family); }) > 0;
-  if (!view_->supports(Feature::batched_dot_log)) families_.clear();
 }
 
 bool DotJournal::journals(const HomeState::Changed& change) const {

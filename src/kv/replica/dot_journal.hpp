@@ -1,9 +1,9 @@
 // Writes the dot log of one home loop.
 //
 // Nearly every entry of the dot log is obsolete within two seconds, when all owners have the write.
-// So from feature level 3, an engine batch lists its entries in one row of a journal, and that row
-// is deleted as a whole. Only entries that an owner still lacks later get a row of their own, which
-// is indexed by arc and dot. DotLogReader reads both. See docs/internals/anti-entropy.md.
+// So an engine batch lists its entries in one row of a journal, and that row is deleted as a whole.
+// Only entries that an owner still lacks later get a row of their own, which is indexed by arc and
+// dot. DotLogReader reads both. See docs/internals/anti-entropy.md.
 #pragma once
 
 #include "base/lane.hpp"

@@ -247,8 +247,7 @@ void HomeCommitter::put_object(engine::Batch& batch, ArcId arc, HeldKey key, con
   if (object.empty()) {
     batch.remove(data_table, key->first);
   } else {
-    batch.put(data_table, key->first,
-              stored_record(object, record_head, state_.supports(Feature::document_text)));
+    batch.put(data_table, key->first, stored_record(object, record_head));
   }
   const bool unsettled = !object.rest.empty();
   if (unsettled && !key->second.unsettled)

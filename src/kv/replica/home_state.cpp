@@ -241,10 +241,6 @@ const StableWrites* HomeState::stable_writes(ArcId arc) const {
   return &found->second.writes;
 }
 
-bool HomeState::supports(Feature feature) const {
-  return parts.metadata != nullptr && parts.metadata->view()->supports(feature);
-}
-
 void HomeState::archive_evicted(HeldKey key, const Object& object, engine::Batch& batch) const {
   RequestArchive& archive = parts.reader.archive();
   bool has_records = false;
@@ -253,16 +249,12 @@ void HomeState::archive_evicted(HeldKey key, const Object& object, engine::Batch
     has_records = has_records || !entry.receipts.empty() || entry.kind == EntryKind::share;
   }
   if (!has_records || parts.expiry == nullptr) return;
-  if (has_record_gap(key->second.object.live, object.live) && supports(Feature::archive_lookups))
-    archive.gaps().add(key->first, batch);
+  if (has_record_gap(key->second.object.live, object.live)) archive.gaps().add(key->first, batch);
   std::vector<ArchivedRequest> evicted = evicted_requests(key->second.object.live, object.live);
   std::erase_if(evicted, [&](const ArchivedRequest& record) {
     return !record.is_needed(retention(key->first, parts.expiry->time()));
   });
-  if (evicted.empty() || !supports(Feature::request_archive)) return;
-  for (ArchivedRequest& record : evicted)
-    if (record.amount != 0 && !supports(Feature::archive_lookups)) record.amount = 0;
-  archive.add(key->first, evicted, parts.expiry->time(), batch);
+  if (!evicted.empty()) archive.add(key->first, evicted, parts.expiry->time(), batch);
 }
 
 void HomeState::count(const std::string& data_key, const Object& before, const Object& after,

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "base/check.hpp"
-#include "base/feature.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/flow/statistics.hpp"
@@ -178,8 +177,6 @@ struct HomeState {
   std::uint64_t resets(ArcId arc) const;
   /// Null if none are known.
   const StableWrites* stable_writes(ArcId arc) const;
-  /// False without metadata.
-  bool supports(Feature feature) const;
   /// After a merge has turned the key's object into `object`: stores late_records(), takes away
   /// what replaced_attempts() names, and applies kv/model/corrections.hpp. Returns the dots of
   /// these changes. Error busy: the merge would lose records that this run may not write yet, and

@@ -1,10 +1,7 @@
 #include "kv/replica/log_retention.hpp"
 
-#include "base/feature.hpp"
-
 #include <algorithm>
 #include <iterator>
-#include <limits>
 #include <utility>
 
 namespace ouro::kv {
@@ -55,8 +52,7 @@ BytesByBucket excess_bytes(const BytesByBucket& used, const RetentionPolicy& pol
 
 }  // namespace
 
-RetentionPolicy::RetentionPolicy(const cluster::View& view, std::size_t loops)
-    : per_bucket_(view.supports(Feature::history)) {
+RetentionPolicy::RetentionPolicy(const cluster::View& view, std::size_t loops) {
   for (const unsigned family : view.families())
     if (view.watches(family)) families_.insert(family);
   if (families_.empty()) return;
@@ -68,7 +64,6 @@ RetentionPolicy::RetentionPolicy(const cluster::View& view, std::size_t loops)
 }
 
 RetentionPolicy::Rule RetentionPolicy::rule(BucketHash bucket) const {
-  if (bucket == all_rows) return {log_kept, std::numeric_limits<std::uint64_t>::max()};
   const auto tagged = rules_.find(bucket_tag(bucket));
   if (tagged == rules_.end()) return default_;
   const auto own = tagged->second.find(bucket);
@@ -77,9 +72,7 @@ RetentionPolicy::Rule RetentionPolicy::rule(BucketHash bucket) const {
 
 std::optional<BucketHash> RetentionPolicy::retained_as(ArcId arc,
                                                        std::optional<BucketHash> bucket) const {
-  if (!watches(arc)) return std::nullopt;
-  if (!per_bucket_) return all_rows;
-  if (!bucket || rule(*bucket).time == Duration()) return std::nullopt;
+  if (!watches(arc) || !bucket || rule(*bucket).time == Duration()) return std::nullopt;
   return bucket;
 }
 

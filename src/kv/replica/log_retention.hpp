@@ -26,9 +26,6 @@ constexpr std::uint64_t history_bytes_spared = 1 << 20;
 /// What the buckets of one view ask of one home loop. A value.
 class RetentionPolicy {
  public:
-  /// Stands for all rows. Below Feature::history, a watch needs those of other buckets too.
-  static constexpr BucketHash all_rows = bucket_tag_count;
-
   struct Rule {
     Duration time{};  ///< Zero: the rows are not retained.
     std::uint64_t bytes = 0;
@@ -40,9 +37,8 @@ class RetentionPolicy {
   RetentionPolicy(const cluster::View& view, std::size_t loops);
 
   Rule rule(BucketHash bucket) const;
+  /// Whether the arc's log has a LogSummary and may have retained rows.
   bool watches(ArcId arc) const { return families_.contains(arc.n); }
-  /// Whether the arc's log has a LogSummary.
-  bool summarizes(ArcId arc) const { return per_bucket_ && watches(arc); }
   /// The bucket under which a row is retained, if it is. A row without a key has no `bucket`.
   std::optional<BucketHash> retained_as(ArcId arc, std::optional<BucketHash> bucket) const;
   /// Its key in LogSummary::trimmed. That is its tag unless a watched bucket has the same, so that
@@ -50,7 +46,6 @@ class RetentionPolicy {
   BucketHash summarized_as(BucketHash bucket) const;
 
  private:
-  bool per_bucket_ = false;
   std::set<unsigned> families_;
   Rule default_;
   std::map<BucketTag, std::map<BucketHash, Rule>> rules_;  // of configured, watched buckets

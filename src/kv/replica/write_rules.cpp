@@ -1,6 +1,5 @@
 #include "kv/replica/write_rules.hpp"
 
-#include "base/feature.hpp"
 #include "base/hash.hpp"
 #include "cluster/state/quotas.hpp"
 #include "kv/model/retries.hpp"
@@ -128,8 +127,8 @@ Error not_registered() {
       "leader or, with regions, another node of its region: ouro doctor names the nodes to start"};
 }
 
-/// Whether the write's stamp decides which value wins or, below feature level 2, dates something
-/// that expires. A node whose stamps are far ahead leaves such a write to others.
+/// Whether the write's stamp decides which value wins, or the write dates something that expires. A
+/// node whose stamps are far ahead leaves such a write to others.
 bool goes_by_time(const LocalWrite& write) {
   return write.terms.conflicts == cluster::Conflicts::lww || write.terms.ttl_seconds > 0 ||
          write.terms.type == cluster::BucketType::document ||
@@ -290,8 +289,7 @@ Result<Coordinated> WriteRules::decide(LocalWrite& write, const std::string& dat
   if (!write.typed) result.context = context_after(draft.object, std::move(context), result.dot);
   draft.object.rest.subtract(passed);
   if (!result.frame.live.empty()) {
-    result.record_head =
-        encode_frame_head(result.frame.live, state_.supports(Feature::document_text));
+    result.record_head = encode_frame_head(result.frame.live);
     if (draft.object.rest.empty()) draft.record_head = result.record_head;
   }
   return result;
@@ -357,11 +355,10 @@ std::optional<EarlierWrite> WriteRules::find_archived(const LocalWrite& write,
   return std::nullopt;
 }
 
-/// HistoryUpdate::seen. Nothing unless the write is of a document that keeps a history.
+/// HistoryUpdate::seen. Nothing unless the write is of a document.
 std::optional<DotSet> WriteRules::known_dots(const LocalWrite& write, const Object& object,
                                              const DotSet& seen) const {
   if (write.terms.type != cluster::BucketType::document) return std::nullopt;
-  if (!state_.supports(Feature::document_history) && !has_history(object.live)) return std::nullopt;
   DotSet known = filled_context(object, seen);
   known.add(write.context ? *write.context : write.also_replaces);
   return known;
@@ -445,8 +442,7 @@ void WriteRules::date(Sibling& value, const Object& object, const LocalWrite& wr
   value.stamp = stamp_for(object, write);
   const std::uint64_t stamped = value.stamp.microseconds();
   const bool leads = stamped > now.earliest + static_cast<std::uint64_t>(clock_tolerance.count());
-  if (leads && parts_.metadata != nullptr && parts_.metadata->view()->supports(Feature::stamp_lead))
-    value.stamp_lead = stamped - now.earliest;
+  if (leads) value.stamp_lead = stamped - now.earliest;
   // By whichever clock is right it does not end too early.
   if (value.removed)
     value.expires = end_of_delete(object.live, now.latest);
@@ -557,7 +553,7 @@ bool WriteRules::merge_folded_frame(const AddressedFrame& told, HeldKey key, Cha
   const KeyState& state = key->second;
   if (!is_folded(state.object.live) || told.late || told.frame.names.empty() ||
       told.unconditional || told.record_head.empty() || !state_.arcs[told.arc].passed.empty() ||
-      state_.is_indexed(key->first) || !state_.supports(Feature::document_text))
+      state_.is_indexed(key->first))
     return false;
   Draft draft{state.object, changes.seen(told.arc), {}};
   std::optional<Change> merged = merge_folded(draft.object, draft.seen, told.frame);

@@ -103,7 +103,6 @@ void fields(auto& io, Backlog& v) {
 
 constinit const Rpc<BacklogQuery, Backlog> BacklogQuery::rpc{
     wire_parts::extensible_codec<ScanKind::backlog>,
-    wire_parts::extensible_codec<ScanKind::backlog_reply>, IfMalformed::report,
-    "the node does not report its hints to scans yet"};
+    wire_parts::extensible_codec<ScanKind::backlog_reply>};
 
 }  // namespace ouro::kv

@@ -18,8 +18,7 @@ namespace ouro::kv {
 
 struct BacklogQuery {
   static const Rpc<BacklogQuery, struct Backlog> rpc;
-  /// Empty: all buckets, and also the hints that are no votes. Release 0.7.0 then reports only the
-  /// targets that exceed backlog_bytes_max.
+  /// Empty: all buckets, and also the hints that are no votes.
   std::string bucket{};
   std::uint64_t generation = 0;
   std::optional<ring::Token> token{};  ///< Only this partition.
@@ -38,7 +37,7 @@ struct Backlog {
   std::vector<NodeId> targets{};  ///< Replicas for which the node has, or may have, such hints.
   bool misplaced = false;         ///< It has such a hint for a node that is no longer a replica.
   bool lagging = false;           ///< It is catching up with other replicas itself.
-  /// Only if the node has no hints at all and does not lag. Needs Feature::single_round_pages.
+  /// Only if the node has no hints at all and does not lag.
   std::optional<HintMark> mark{};
 };
 

@@ -1,7 +1,6 @@
 #include "kv/scan/list_path.hpp"
 
 #include "base/coding.hpp"
-#include "base/feature.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/types/member_key.hpp"
@@ -628,20 +627,18 @@ Task<Outcome<Listed>> ListPath::get_key(const List& request, std::string key) {
 
 Task<Outcome<Listed>> ListPath::scan_key(Run& run, std::string key) {
   // Also for plain values, whose records tell which are attempts of one write.
-  const bool records = run.view->supports(Feature::bucket_types);
-  auto read = co_await run.read_key(key, records);
+  auto read = co_await run.read_key(key, true);
   if (!read) co_return read.error();
   Listed listed;
   listed.siblings = 0;
   std::vector<PageValue>& live = *read;
-  if (run.is_plain() && records) {
+  if (run.is_plain()) {
     Result<std::vector<Sibling>> entries = entries_of(live);
     if (!entries) co_return local_failure(entries.error());
     live = page_key({}, {std::move(*entries), {}}, true).live;
-  }
-  if (run.is_plain())
     co_return listed_of(std::move(key), std::move(live), run.bucket.conflicts, run.now)
         .value_or(listed);
+  }
   Result<std::optional<FoundValue>> value = rendered_records(live, run.now);
   if (!value) co_return local_failure(value.error());
   listed.siblings = value->has_value() ? 1 : 0;

@@ -1,7 +1,6 @@
 // What the ways to list have in common. For ListPath and QueryPath only.
 #pragma once
 
-#include "base/feature.hpp"
 #include "kv/model/types/rendered.hpp"
 #include "kv/scan/arc_reader.hpp"
 #include "kv/scan/list_items.hpp"
@@ -65,7 +64,7 @@ struct ListRun {
     order.generation = bucket.generation;
     order.records = is_composite(bucket.type);
     order.first_members = lists_sets();
-    order.unsplit = order.records && view->supports(Feature::single_round_pages);
+    order.unsplit = order.records;
     return order;
   }
   void take(std::vector<MergedKey>& keys, std::vector<ListItem>& items) {

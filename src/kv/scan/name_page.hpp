@@ -38,7 +38,7 @@ class ArcMask {
   std::string bits_;
 };
 
-/// A query that the replica evaluates itself. Needs Feature::query_pushdown.
+/// A query that the replica evaluates itself.
 struct PushedQuery {
   std::string text{};      ///< QueryBody::text. Empty: there is none.
   bool documents = false;  ///< The bucket's type.
@@ -64,14 +64,13 @@ struct NameOrder {
   bool records = false;        ///< As in PageOrder.
   bool first_members = false;  ///< As in PageOrder. The key is returned even if it is not live.
   bool global = false;         ///< As in PageOrder.
-  /// Not 0: the rows of this secondary index are read instead, and names are their positions.
+  /// Not 0: `query` reads this secondary index instead, and names are the positions of its rows.
   std::uint64_t index = 0;
   std::string partition;              ///< With `index`: the key prefix, if it has a delimiter.
   std::optional<ring::Arc> only_arc;  ///< Of a query: all keys of the partition are there.
   std::uint64_t now = 0;              ///< The time by which a query judges expiry.
   PushedQuery query{};
-  /// Not 0: larger values are outlined, that is, returned as without `values`. Needs
-  /// Feature::single_round_pages.
+  /// Not 0: larger values are outlined, that is, returned as without `values`.
   std::uint32_t value_bytes_max = 0;
   /// If not empty, NameReader asks only about these arcs. Not on the wire.
   std::vector<ring::Arc> within{};
@@ -80,7 +79,7 @@ struct NameOrder {
 /// So many at most are read where they are asked for, and told on the foreground lane.
 constexpr std::uint32_t few_names = 128;
 
-/// Without a PushedQuery, a query fails if a replica has more oversized keys in its partition.
+/// A query never fails because of up to this many oversized keys in a partition of a replica.
 constexpr std::size_t oversized_keys_max = 16;
 
 /// What a query makes of a record.
@@ -117,7 +116,7 @@ struct NamePage {
   /// Only the keys before it are told (backwards: from it on); empty: all that were wanted.
   std::string end;
   Duration waited{};  ///< For the read pool. Not on the wire.
-  /// Of a secondary index: the keys that have a marker row, up to oversized_keys_max + 1.
+  /// As Nominees::oversized.
   std::vector<std::string> oversized{};
   /// For PushedQuery::summarize, of the whole range. There are none if `end` is set.
   std::vector<ArcSummary> summaries{};

@@ -1,6 +1,5 @@
 #include "kv/scan/name_reader.hpp"
 
-#include "base/feature.hpp"
 #include "kv/model/failure.hpp"
 #include "kv/model/read_scope.hpp"
 #include "kv/scan/page_requests.hpp"
@@ -39,8 +38,7 @@ void limit_to_share(NameOrder& order, double share, const cluster::View& view, b
                             : expected / 4 + 16;
   order.keys = std::min(order.keys, static_cast<std::uint32_t>(std::ceil(expected + margin)));
   const double excess = order.keys - expected;
-  if (is_remote && excess > 0 && order.values && !order.records &&
-      view.supports(Feature::single_round_pages))
+  if (is_remote && excess > 0 && order.values && !order.records)
     order.value_bytes_max =
         static_cast<std::uint32_t>(bytes_worth_a_read * std::max(1.0, expected / excess));
 }

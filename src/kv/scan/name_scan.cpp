@@ -13,7 +13,6 @@
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/local_indexes.hpp"
 #include "kv/storage/names.hpp"
-#include "kv/storage/oversized_keys.hpp"
 #include "kv/storage/range_bisection.hpp"
 #include "kv/storage/tables.hpp"
 
@@ -38,13 +37,9 @@ struct Place {
 /// What the order asks for, row by row.
 class NameRows {
  public:
-  /// `index`: of NameOrder::index, or null.
-  NameRows(engine::Db& db, const NameOrder& order, const IndexSchema* index,
-           const engine::ReadOptions& options)
+  NameRows(engine::Db& db, const NameOrder& order, const engine::ReadOptions& options)
       : order_(order),
-        index_(index),
-        prefix_(index != nullptr ? index->prefix() + order.partition
-                                 : names_prefix(order.bucket, order.generation)),
+        prefix_(names_prefix(order.bucket, order.generation)),
         range_{prefix_ + order.start,
                order.end.empty() ? prefix_end(prefix_) : prefix_ + order.end},
         rows_(db.scan(names_table, range_, options)) {
@@ -66,16 +61,12 @@ class NameRows {
     const ring::Arc arc = ring::arc_of(entry->token, order_.arc_count);
     if (!order_.arcs.contains(arc)) return std::optional<Place>();
     Place place{name(), {}, arc};
-    const std::optional<std::string_view> key =
-        index_ != nullptr ? index_->key_at(place.name) : place.name;
-    if (!key) return Error{ErrorCode::corruption, "table names: an index row is malformed"};
-    place.data_key = data_key({entry->token, order_.bucket, order_.generation, *key});
+    place.data_key = data_key({entry->token, order_.bucket, order_.generation, place.name});
     return std::optional<Place>(std::move(place));
   }
 
  private:
   const NameOrder& order_;
-  const IndexSchema* index_;
   std::string prefix_;
   engine::Range range_;
   std::unique_ptr<engine::Iterator> rows_;
@@ -236,9 +227,9 @@ struct NameRead {
   const StepTimer& timer;
 };
 
-Steps<Result<NamePage>> read_rows(NameRead read, const IndexSchema* index) {
+Steps<Result<NamePage>> read_rows(NameRead read) {
   const NameOrder& order = read.order;
-  NameRows names(read.db, order, index, read.options);
+  NameRows names(read.db, order, read.options);
   PageMaker page(read.db, order, read.limits, read.options);
   std::size_t rows_left = read.limits.rows;
   std::string end, last;
@@ -266,20 +257,6 @@ Steps<Result<NamePage>> read_rows(NameRead read, const IndexSchema* index) {
   if (order.backwards) std::ranges::reverse(page.keys());
   NamePage told{std::move(page.keys()), std::move(end)};
   co_return told;
-}
-
-/// For a coordinator that judges all records itself, as it does without Feature::query_pushdown.
-Status add_oversized(const NameRead& read, const IndexSchema& index, NamePage& page) {
-  const NameOrder& order = read.order;
-  const auto is_wanted = [&order](ring::Token token) {
-    return order.arcs.contains(ring::arc_of(token, order.arc_count));
-  };
-  const OversizedScan scan{index, order.bucket, index.prefix() + order.partition + oversized_marker,
-                           order.now, is_wanted};
-  auto oversized = first_oversized_keys(read.db, scan, oversized_keys_max + 1, read.options);
-  if (!oversized) return oversized.error();
-  page.oversized = std::move(*oversized);
-  return {};
 }
 
 Error index_not_built() { return {ErrorCode::not_found, "the index is not built on this node"}; }
@@ -326,14 +303,12 @@ Steps<Result<NamePage>> read_names(engine::Db& db, const NameOrder& order, NameL
   const NameRead read{db, order, limits, options, timer};
   const Result<IndexSchema> schema = schema_to_read(read);
   if (!schema) co_return schema.error();
-  Steps<Result<NamePage>> steps = order.query.text.empty()
-                                      ? read_rows(read, order.index != 0 ? &*schema : nullptr)
+  Steps<Result<NamePage>> steps = order.query.text.empty() && order.index == 0
+                                      ? read_rows(read)
                                       : evaluate_query(db, order, *schema, options, timer);
   while (!steps.resume()) co_await end_of_step;
   Result<NamePage> page = steps.finish();
   if (!page || order.index == 0) co_return page;
-  if (order.query.text.empty())
-    if (const Status added = add_oversized(read, *schema, *page); !added) co_return added.error();
   // I5: a drop or a quarantine removes rows from snapshots too.
   const Result<LocalIndex> still = built_index(db, order, {nullptr, mode});
   if (!still) co_return still.error();

@@ -70,8 +70,7 @@ void attachment_fields(auto& io, NamePage& v) {
     io.require(std::ranges::is_sorted(v.keys, std::ranges::less_equal{}, &NamedKey::name));
 }
 
-constinit const Rpc<NameOrder, NamePage> NameOrder::rpc{
-    extensible_codec<ScanKind::names>, extensible_codec<ScanKind::names_reply>, IfMalformed::report,
-    "a node does not support scans in key order yet"};
+constinit const Rpc<NameOrder, NamePage> NameOrder::rpc{extensible_codec<ScanKind::names>,
+                                                        extensible_codec<ScanKind::names_reply>};
 
 }  // namespace ouro::kv

@@ -63,7 +63,7 @@ struct PageOrder {
   std::vector<ArcId> groups{};
   std::uint32_t youngest = 0;  ///< With `all_buckets`: View::youngest() at `epoch`.
   /// With `records`: a key may have one value instead, which is its record as it is stored. See
-  /// split_differing_records(). Needs Feature::single_round_pages.
+  /// split_differing_records().
   bool unsplit = false;
 };
 

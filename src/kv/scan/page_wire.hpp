@@ -16,7 +16,7 @@ constexpr std::uint64_t page_keys_max = 65'536;
 
 /// A value in a page of either kind.
 void fields(auto& io, PageValue& v) {
-  // Set in the expiry if a stamp lead follows. Values have one from feature level 2 on.
+  // Set in the expiry if a stamp lead follows.
   constexpr std::uint64_t has_lead = std::uint64_t{1} << 63;
   std::uint64_t expires = v.expires | (v.stamp_lead != 0 ? has_lead : 0);
   io(v.dot.actor.node, v.dot.actor.boot, v.dot.counter, fixed_width(v.stamp.packed), expires);

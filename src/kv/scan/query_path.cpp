@@ -59,8 +59,7 @@ Outcome<const cluster::IndexDefinition*> queried_index(const IndexQuery& request
   const cluster::IndexDefinitions indexes = view.indexes(bucket);
   const cluster::IndexDefinition* const index = cluster::find_index(indexes, request.index);
   const bool strong = view.strong(bucket) != nullptr;
-  if (request.index.empty() && (strong || !view.supports(Feature::query_pushdown)))
-    return needs_filtered_scan();
+  if (request.index.empty() && strong) return needs_filtered_scan();
   if (strong)
     return Failure{FailureCode::wrong_type,
                    "bucket " + bucket + " has become strong: start the query again"};
@@ -84,7 +83,7 @@ NameOrder query_order(const IndexQuery& request, const cluster::View& view,
     order.index = index->id;
     order.partition = request.body->prefix;
   }
-  if (view.supports(Feature::query_pushdown)) order.query.text = request.body->text;
+  order.query.text = request.body->text;
   order.query.documents = bucket.type == cluster::BucketType::document;
   order.query.lww = bucket.conflicts == cluster::Conflicts::lww;
   return order;
@@ -221,7 +220,7 @@ Task<Outcome<QueryPage>> QueryPath::query_once(const IndexQuery& request, PageAt
 }
 
 Task<std::optional<Failure>> QueryPath::read_rounds(QueryRun& query, NameOrder order) {
-  bool summarizes = query.body.aggregation && !order.query.text.empty();
+  bool summarizes = query.body.aggregation.has_value();
   query.more = !query.range.empty();
   for (std::uint32_t least = 0; query.more && !query.full();) {
     order.keys = std::max(query.rows_wanted(), least);
@@ -306,8 +305,8 @@ Task<std::optional<Failure>> QueryPath::judge_round(QueryRun& query, NameOrder o
   QueryRound round(query.judge, std::move(range));
   if (reverse) std::ranges::reverse(rows.names);
 
-  std::unordered_set<std::string_view> examined(rows.oversized.begin(), rows.oversized.end());
-  std::vector<std::string_view> doubtful(rows.oversized.begin(), rows.oversized.end());
+  std::unordered_set<std::string_view> examined;
+  std::vector<std::string_view> doubtful;
   for (ToldName& row : rows.names) {
     if (doubtful.size() >= candidates_at_once) {
       auto failure = co_await examine_individually(query.run, round, doubtful);

@@ -9,10 +9,7 @@ namespace ouro::kv {
 
 void ReplicaSurvey::add(NodeId node, const Result<Backlog>& backlog) {
   if (!backlog) {
-    if (backlog.error().code == ErrorCode::unsupported)
-      doubtful_ = true;
-    else
-      silent_.insert(node);
+    silent_.insert(node);
     return;
   }
   incomplete_.insert(backlog->targets.begin(), backlog->targets.end());

@@ -36,7 +36,7 @@ class ReplicaSurvey {
   ReplicaSurvey(const cluster::View& view, std::string_view bucket)
       : family_(view.bucket(bucket).family()), is_strict_(view.was_always_strict(bucket)) {}
 
-  /// An error stands for a node that did not respond, or with `unsupported` for an older release.
+  /// An error stands for a node that did not respond.
   void add(NodeId node, const Result<Backlog>& backlog);
   void add_silent(NodeId node) { silent_.insert(node); }
   /// Forgets the silent nodes that can no longer hold writes.

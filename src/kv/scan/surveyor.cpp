@@ -1,6 +1,5 @@
 #include "kv/scan/surveyor.hpp"
 
-#include "base/feature.hpp"
 #include "kv/scan/page_requests.hpp"
 #include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
@@ -47,8 +46,7 @@ Task<Result<Backlog>> Surveyor::own_backlog(BacklogQuery query, Instant deadline
   }
   if (!backlog) co_return backlog;
   backlog->lagging = lagging;
-  if (!has_hints && !lagging && with.metadata.view()->supports(Feature::single_round_pages))
-    backlog->mark = mark;
+  if (!has_hints && !lagging) backlog->mark = mark;
   co_return backlog;
 }
 

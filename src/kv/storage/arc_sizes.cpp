@@ -1,6 +1,5 @@
 #include "kv/storage/arc_sizes.hpp"
 
-#include "base/feature.hpp"
 #include "base/fields.hpp"
 #include "cluster/fan_out.hpp"
 #include "cluster/state/state.hpp"
@@ -24,9 +23,7 @@ constexpr Duration fresh_for = 1s;
 /// How long a request waits for a measurement before it gets the previous one.
 constexpr Duration sizes_timeout = 10s;
 constexpr Duration progress_timeout = 200ms;
-constexpr std::uint8_t format = 1;
-constexpr std::uint8_t report_format = 2;
-constexpr std::uint8_t progress_format = 3;
+constexpr std::uint8_t report_format = 3;
 /// Fractions are sent in billionths.
 constexpr double fraction_scale = 1e9;
 constexpr std::uint64_t sizes_max = cluster::StateLimits::digests;
@@ -68,24 +65,11 @@ void progress_fields(auto& io, cluster::ReceiverProgress& progress) {
   fraction_fields(io, progress.gained);
 }
 
-void report_fields(auto& io, SizeReport& report, std::uint8_t version) {
+void report_fields(auto& io, SizeReport& report) {
   size_fields(io, report.bytes);
-  if (version < report_format) return;
   size_fields(io, report.keys);
-  io(report.rate.initial, report.rate.limit);
-  if (version < progress_format) return;
-  io(report.rate.loops, report.measured);
-  if (io.decoding) report.progress.emplace();
-  progress_fields(io, *report.progress);
-}
-
-Message sizes_reply(std::uint8_t version, SizeReport report) {
-  std::string body;
-  FieldEncoder io(body);
-  report_fields(io, report, version);
-  Message message = make_message(SizesKind::sizes_reply, encode_fields(format_byte(version)));
-  message.attachment.emplace_back(std::move(body));
-  return message;
+  io(report.rate.initial, report.rate.limit, report.rate.loops, report.measured);
+  progress_fields(io, report.progress);
 }
 
 void keep_largest(std::map<unsigned, std::vector<std::uint64_t>>& all, const SizeByArc& sizes,
@@ -100,30 +84,26 @@ void keep_largest(std::map<unsigned, std::vector<std::uint64_t>>& all, const Siz
 
 }  // namespace
 
-Message encode_sizes_request() { return make_message(SizesKind::sizes); }
-
-Message encode_report_request(bool fresh, bool with_progress) {
-  Message message = encode_sizes_request();
-  message.meta = {static_cast<char>(with_progress ? progress_format : report_format),
-                  static_cast<char>(fresh)};
-  return message;
+Message encode_report_request(bool fresh) {
+  return make_message(SizesKind::sizes, {char{report_format}, static_cast<char>(fresh)});
 }
 
-Message encode(const SizeByArc& sizes) { return sizes_reply(format, {sizes, {}, {}}); }
-
-Message encode(const SizeReport& report) {
-  return sizes_reply(report.progress ? progress_format : report_format, report);
+Message encode(SizeReport report) {
+  std::string body;
+  FieldEncoder io(body);
+  report_fields(io, report);
+  Message message = make_message(SizesKind::sizes_reply, encode_fields(format_byte(report_format)));
+  message.attachment.emplace_back(std::move(body));
+  return message;
 }
 
 Result<SizeReport> decode_report(const Message& message) {
   const bool is_reply = message.kind == static_cast<std::uint16_t>(SizesKind::sizes_reply) &&
                         message.meta.size() == 1 && message.attachment.size() == 1;
-  if (!is_reply) return malformed();
-  const auto version = static_cast<std::uint8_t>(message.meta[0]);
-  if (version < format || version > progress_format) return malformed();
+  if (!is_reply || message.meta[0] != report_format) return malformed();
   FieldDecoder<Syntax::canonical> io(message.attachment.front());
   SizeReport report;
-  report_fields(io, report, version);
+  report_fields(io, report);
   if (!io.done()) return malformed();
   return report;
 }
@@ -134,23 +114,19 @@ ArcSizes::ArcSizes(Parts parts)
 Task<void> ArcSizes::close() { return nursery_.close(); }
 
 Task<Message> ArcSizes::answer(Message request) {
-  const bool whole = request.meta.size() >= 2 && request.meta[0] >= report_format;
-  const bool fresh = whole && request.meta[1] != 0;
-  const bool with_progress = whole && request.meta[0] >= progress_format;
-  const SizeReport report = co_await own(fresh, with_progress);
-  co_return whole ? encode(report) : encode(report.bytes);
+  const bool fresh = request.meta.size() >= 2 && request.meta[1] != 0;
+  SizeReport report = co_await own(fresh);
+  co_return encode(std::move(report));
 }
 
-Task<SizeReport> ArcSizes::own(bool fresh, bool with_progress) {
+Task<SizeReport> ArcSizes::own(bool fresh) {
   renew_if_older(fresh ? fresh_for : good_for);
   Clock& clock = parts_.loop.clock();
-  const Instant deadline =
-      clock.now() + (with_progress && !fresh ? progress_timeout : sizes_timeout);
+  const Instant deadline = clock.now() + (fresh ? sizes_timeout : progress_timeout);
   const LoopSemaphore::Permit renewed = co_await renewing_.acquire(clock, 1, deadline);
   const std::shared_ptr<const cluster::View> view = parts_.metadata.view();
-  SizeReport report{known_.bytes, known_.keys, rate_};
+  SizeReport report{known_.bytes, known_.keys, rate_, meter_.progress()};
   report.measured = view && arc_count_ == view->ring().arc_count();
-  if (with_progress) report.progress = meter_.progress();
   co_return report;
 }
 
@@ -185,9 +161,8 @@ ArcSizes::Latest ArcSizes::latest() {
 }
 
 Task<Result<SizeReport>> ArcSizes::ask(NodeId node, bool fresh, Instant deadline) {
-  const bool with_progress = parts_.metadata.view()->supports(Feature::range_streams);
-  if (node == parts_.self) co_return co_await own(fresh, with_progress);
-  Message request = encode_report_request(fresh, with_progress);
+  if (node == parts_.self) co_return co_await own(fresh);
+  Message request = encode_report_request(fresh);
   const auto reply =
       co_await parts_.loop.peers().call(node, PeerLane::control, std::move(request), deadline);
   if (!reply) co_return reply.error();
@@ -211,7 +186,7 @@ Task<cluster::PlanKnowledge> ArcSizes::of_cluster(Instant deadline, bool fresh) 
     keep_largest(all.sizes, report->bytes, arc_count);
     keep_largest(all.keys, report->keys, arc_count);
     if (report->measured) all.unmeasured.erase(node);
-    if (report->progress) all.progress[node] = *report->progress;
+    all.progress[node] = report->progress;
     if (report->rate.limit != 0) all.rates[node] = report->rate;
   }
   co_return all;

@@ -32,19 +32,15 @@ namespace ouro::kv {
 /// What one node contributes to a plan's estimate.
 struct SizeReport {
   SizeByArc bytes;
-  SizeByArc keys;              ///< Empty in the reply of feature level 1.
-  cluster::TransferRate rate;  ///< 0 in the reply of feature level 1.
-  std::optional<cluster::ReceiverProgress> progress = {};  ///< From feature level 4.
-  bool measured = true;  ///< False: the node has no sizes yet. Sent only with `progress`.
+  SizeByArc keys;
+  cluster::TransferRate rate;
+  cluster::ReceiverProgress progress = {};
+  bool measured = true;  ///< False: the node has no sizes yet.
 };
 
-Message encode_sizes_request();
-Message encode(const SizeByArc& sizes);
-/// Asks for a whole SizeReport. Older releases ignore that and reply with sizes alone. `fresh`:
-/// the node measures again unless it just has. `with_progress` needs Feature::range_streams.
-Message encode_report_request(bool fresh, bool with_progress = false);
-Message encode(const SizeReport& report);
-/// Accepts all forms of the reply.
+/// Asks for a SizeReport. `fresh`: the node measures again unless it just has.
+Message encode_report_request(bool fresh);
+Message encode(SizeReport report);
 Result<SizeReport> decode_report(const Message& message);
 
 /// Measures this node's arcs when asked, and remembers the answer for half a minute. For use on one
@@ -64,7 +60,7 @@ class ArcSizes {
   static bool takes(std::uint16_t kind) {
     return kind == static_cast<std::uint16_t>(SizesKind::sizes);
   }
-  Task<Message> answer(Message request = {});
+  Task<Message> answer(Message request);
   void set_rate(cluster::TransferRate rate) { rate_ = rate; }
   /// The source of this node's `progress`. The owner supplies its samples.
   cluster::TransferMeter& meter() { return meter_; }
@@ -84,7 +80,7 @@ class ArcSizes {
   /// Further requests get the previous measurement at once.
   static constexpr std::size_t waiters_max = 64;
 
-  Task<SizeReport> own(bool fresh, bool with_progress);
+  Task<SizeReport> own(bool fresh);
   /// Returns whether the last measurement is older.
   bool renew_if_older(Duration age);
   Task<void> renew(LoopSemaphore::Permit permit);

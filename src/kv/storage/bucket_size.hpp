@@ -23,9 +23,8 @@ class Db;
 
 namespace ouro::kv {
 
-/// How a number of keys was obtained, from the most to the least accurate. Only releases up to
-/// 0.4.0 report `lower_bound`.
-enum class SizeAccuracy : std::uint8_t { counted, sampled, lower_bound };
+/// How a number of keys was obtained, from the most to the least accurate.
+enum class SizeAccuracy : std::uint8_t { counted, sampled };
 
 /// One node's part of a bucket.
 struct BucketSize {

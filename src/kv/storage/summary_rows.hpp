@@ -1,4 +1,4 @@
-// The rows that hold an arc's LogSummary, from feature level 6.
+// The rows that hold an arc's LogSummary.
 //
 // They precede the arc's dot log, and are removed with it. The trimmer owns one row. Code that
 // copies entries into the log adds another row in the same batch, so that no update is lost, and

@@ -135,7 +135,6 @@ ArcPull::ArcPull(const TransferReceiver::Parts& parts, TransferReceiver::State& 
       merger_(parts.home.streams()),
       order_(std::move(order)),
       limits_(parts.pull_limits),
-      range_streams_(parts.metadata.view()->supports(Feature::range_streams)),
       heard_(parts.clock.now()),
       progressed_(heard_) {}
 
@@ -233,7 +232,7 @@ Task<Status> ArcPull::run_session() {
     const Result<bool> done = co_await run_round(full);
     if (!done) co_return done.error();
     // A resumed stream has its first ranges from another pull, and perhaps from another source.
-    full = !*done || (full && order_.with_rests && range_streams_ && !streamed_from_start_);
+    full = !*done || (full && order_.with_rests && !streamed_from_start_);
     if (!full) order_.with_rests = false;
   }
   co_return Error{ErrorCode::busy, "the source's clock is not covered after many rounds"};
@@ -244,16 +243,14 @@ bool ArcPull::rebuilds() const {
 }
 
 // A delta round does not visit the values that a rebuild has left, so it cannot vouch for a range.
-bool ArcPull::may_defer_delta() const {
-  return range_streams_ && !order_.with_rests && !rebuilds();
-}
+bool ArcPull::may_defer_delta() const { return !order_.with_rests && !rebuilds(); }
 
 bool ArcPull::needs_full_round() const {
   const DotSet& mine = pulled_.clock;
   if (mine.empty() || (merger_.passed(order_.arc).begun() && !may_defer_delta())) return true;
   // If most of the arc is missing, one scan is cheaper than a lookup for each key.
   const std::uint64_t missing = pulled_.fence_clock.difference(mine).dot_count();
-  return range_streams_ && order_.may_stream && missing > std::max(limits_.keys, mine.dot_count());
+  return order_.may_stream && missing > std::max(limits_.keys, mine.dot_count());
 }
 
 Task<Result<bool>> ArcPull::run_round(bool full) {
@@ -305,7 +302,7 @@ Task<Status> ArcPull::stream(DotSet clock) {
   const engine::Range range = arc_range(order_.arc);
   std::optional<Stretch> unfiltered;
   while (true) {
-    const bool filtered = range_streams_ && !(unfiltered && unfiltered->contains(position_));
+    const bool filtered = !(unfiltered && unfiltered->contains(position_));
     Result<Chunk> chunk = co_await fetch(true, filtered);
     if (!chunk) co_return chunk.error();
     DotSet proven = take_passed(*chunk);
@@ -447,7 +444,7 @@ Task<Result<bool>> ArcPull::reconcile(std::shared_ptr<RangeReconciler> local, Se
 
 // A watch takes a dot without an entry for a trimmed one, so this precedes the stream's last merge.
 Task<Status> ArcPull::copy_log(ArcSeed* seed) {
-  if (!range_streams_ || !parts_.metadata.view()->watches(order_.arc.n)) co_return Status();
+  if (!parts_.metadata.view()->watches(order_.arc.n)) co_return Status();
   LogOrder order{order_.arc, session_, log_position_};
   for (bool more = true; more;) {
     Result<LogPage> page = co_await ask(order);
@@ -479,7 +476,6 @@ Task<Status> ArcPull::copy_log(ArcSeed* seed) {
 
 // R25. This follows the keys, so a record that the source evicts meanwhile is in one or the other.
 Task<Status> ArcPull::copy_archive() {
-  if (!parts_.metadata.view()->supports(Feature::request_archive)) co_return Status();
   RequestArchive& archive = parts_.home.state().parts.reader.archive();
   do {
     ChunkOrder order{order_.arc, session_, archive_position_, chunk_bytes_};
@@ -547,7 +543,7 @@ Task<Status> ArcPull::merge(StreamPart part, const Chunk* chunk, const StreamMer
   check(pulled_.clock.covers(part.common));
   part.arc = order_.arc;
   part.epoch = order_.epoch;
-  part.defers_dots = is_range && range_streams_;
+  part.defers_dots = is_range;
   part.rebuilds = is_range && rebuilds();
   if (chunk != nullptr) {
     Result<std::vector<KeyFrame>> frames = frames_of(*chunk, range);
@@ -572,9 +568,8 @@ void ArcPull::advance_to(std::string position) {
 
 // The chunk from position_ on. The source counts as failed until the caller has checked it.
 Task<Result<Chunk>> ArcPull::fetch(bool streams, bool filtered) {
-  check(!filtered || (streams && range_streams_));
-  const std::size_t bytes = range_streams_ ? chunk_bytes_ : 0;
-  return fetch(ChunkOrder{order_.arc, session_, position_, bytes, filtered}, streams);
+  check(!filtered || streams);
+  return fetch(ChunkOrder{order_.arc, session_, position_, chunk_bytes_, filtered}, streams);
 }
 
 Task<Result<Chunk>> ArcPull::fetch(ChunkOrder order, bool streams) {

@@ -71,7 +71,6 @@ class ArcPull {
   StreamMerger& merger_;
   PullOrder order_;
   const ScanLimits& limits_;
-  const bool range_streams_;
   Pulled pulled_;  // its clock is the one that the current round has sent
   std::uint64_t session_ = 0;
   std::string position_;  // the next key of the round; empty at both ends of the arc

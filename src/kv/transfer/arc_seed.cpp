@@ -53,8 +53,7 @@ Task<Status> ArcSeed::add(Chunk chunk) {
     has_rests_ = has_rests_ || part->has_rests;
     parts_.home.streams().observe(part->newest);
     for (const std::string& key : part->record_gaps)
-      if (parts_.home.state().supports(Feature::archive_lookups))
-        parts_.home.state().parts.reader.archive().gaps().add(key, part->rows.emplace_back());
+      parts_.home.state().parts.reader.archive().gaps().add(key, part->rows.emplace_back());
     for (engine::Batch& rows : part->rows) {
       const Status stored = co_await commit(std::move(rows));
       if (!stored) co_return stored;

@@ -1,7 +1,6 @@
 #include "kv/transfer/mover.hpp"
 
 #include "base/check.hpp"
-#include "base/feature.hpp"
 #include "cluster/planning/move_order.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/swim/health.hpp"
@@ -290,8 +289,7 @@ Task<Status> Mover::fetch_one(ArcId arc, Epoch session, OldOwners::Arc from,
     }
   }
   const Status enough = owners.enough();
-  if (enough || !supports(state->feature_level, Feature::region_autonomy) ||
-      !owners.lacks_only_unreachable_regions() ||
+  if (enough || !owners.lacks_only_unreachable_regions() ||
       !cluster::ArcLists(*state).is_regional_move(arc.arc, arc.n))
     co_return enough;
   // Like a refill, the arc counts for `global` reads only after the other regions have delivered.

@@ -1,6 +1,5 @@
 #include "kv/transfer/seeder.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/planning/blocked_moves.hpp"
 #include "cluster/state/arc_lists.hpp"
 #include "cluster/swim/health.hpp"
@@ -98,9 +97,7 @@ std::optional<NodeId> Seeder::source_for(const cluster::ArcLists& lists, ArcId a
 std::optional<PullOrder> Seeder::next_seed() const {
   const std::shared_ptr<const cluster::State> state = parts_.metadata.state();
   const std::optional<unsigned> family = large_family(*state);
-  if (!family || !supports(state->feature_level, Feature::arc_holders) ||
-      parts_.control.clock().now() < paused_until_)
-    return std::nullopt;
+  if (!family || parts_.control.clock().now() < paused_until_) return std::nullopt;
   const cluster::ArcLists lists(*state);
   for (const ring::Arc arc : out_of_reach(*state, lists, std::nullopt)) {
     if (history_.tried.contains(arc) || running_.contains(arc)) continue;

@@ -126,8 +126,7 @@ Task<Result<Opened>> TransferSource::open(NodeId from, OpenOrder order) {
                    !view->replicas(order.arc.arc, order.arc.n).contains(from);
   if (session->seeds) parts_.home.streams().note_seeded(order.arc, order.epoch);
   Opened opened{id, std::move(*clock)};
-  if (parts_.metadata.view()->supports(Feature::range_streams))
-    opened.record = record_beyond(order.arc, record, opened.clock);
+  opened.record = record_beyond(order.arc, record, opened.clock);
   co_return opened;
 }
 

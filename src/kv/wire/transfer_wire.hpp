@@ -32,7 +32,7 @@ struct OpenOrder {
 struct Opened {
   std::uint64_t session = 0;  ///< Of the source, never 0, never used again.
   DotSet clock;               ///< Durable: all that the source had let in when the fence was up.
-  /// What the source's stream record adds to `clock`. From Feature::range_streams.
+  /// What the source's stream record adds to `clock`.
   std::vector<Stretch> record = {};
 };
 
@@ -54,11 +54,10 @@ struct ChunkOrder {
   static const Rpc<ChunkOrder, struct Chunk> rpc;
   ArcId arc;
   std::uint64_t session = 0;
-  std::string start;  ///< The first key wanted; empty: the arc's first.
-  // From Feature::range_streams:
-  std::uint64_t bytes = 0;  ///< The size wanted; 0 in the older form of the message.
+  std::string start;        ///< The first key wanted; empty: the arc's first.
+  std::uint64_t bytes = 0;  ///< The size wanted; 0: the source's default.
   bool filtered = false;    ///< In a full round: omit the keys whose dots the receiver has seen.
-  /// From Feature::request_archive: rows of the archive instead of objects. Needs no round.
+  /// Rows of the archive instead of objects. Needs no round.
   bool archive = false;
 };
 struct ChunkEntry {
@@ -97,7 +96,7 @@ struct LogEntry {
 struct LogPage {
   std::vector<LogEntry> entries;  ///< In ascending order of dots.
   bool more = false;
-  /// The encoded LogSummary of the dots that this page spans; always empty below Feature::history.
+  /// The encoded LogSummary of the dots that this page spans.
   std::string summary{};
 };
 

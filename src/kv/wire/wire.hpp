@@ -92,7 +92,7 @@ struct FetchOrder {
   TraceContext trace{};
   bool global = false;            ///< The response counts in a quorum over several regions.
   std::uint64_t request_key = 0;  ///< RequestId::key to look up in the archive; 0: none.
-  /// Unless it is whole, the response may have partial values. Earlier releases ignore it.
+  /// Unless it is whole, the response may have partial values.
   ByteSlice slice{};
 
   ByteSlice wanted() const { return digest_only ? no_bytes : slice; }
@@ -124,7 +124,7 @@ Message encode(const ApplyOrder& order);
 Message encode(const FetchOrder& order);
 /// Of `journey` it tells the times that only the coordinator knows.
 Message encode_write_reply(const Outcome<Written>& outcome, const Journey& journey = {});
-/// `clock`: the machine's wall time, from which nodes of feature level 1 learn the time.
+/// `clock`: the machine's wall time, which is part of the format although no node reads it.
 /// `context`: as FrameResult::context.
 Message encode_apply_reply(const Status& status, Epoch epoch, WallTime clock = 0,
                            const DotSet& context = {});

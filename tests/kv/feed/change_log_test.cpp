@@ -129,7 +129,7 @@ TEST_CASE("the changes of a removed node come in parts, and can be taken back") 
   const ArcNews second = news_of(t.a(), order_of(dots_of(first)), 2, &closed);
   CHECK_FALSE(second.more);
   CHECK(second.keys.size() == 1);
-  // Feature level 1 can encode no part of it.
+  // DotSet::difference() keeps all dots of a removed node.
   CHECK(second.seen == all);
   CHECK(second.others == all);
 
@@ -148,6 +148,7 @@ TEST_CASE("the changes of a removed node come in parts, and can be taken back") 
 TEST_CASE("a write of a closed boot whose row was trimmed is seen and not named") {
   Transfer t;
   fill(t.a(), 3);
+  t.a().index_log();
   const Interval writes = t.a().clock().intervals().front();
   const Dot last{writes.actor, writes.last};
   const DotSet earlier = t.a().clock().difference({last});
@@ -165,6 +166,7 @@ TEST_CASE("a write of a closed boot whose row was trimmed is seen and not named"
 TEST_CASE("changes whose row was trimmed are seen and not named") {
   Transfer t;
   fill(t.a(), 3);
+  t.a().index_log();
   const auto rows = t.a().db().scan(changes_table, {});
   rows->seek_to_first();
   engine::Batch batch;

@@ -74,10 +74,9 @@ TEST_CASE("a cursor of another watch, or a damaged one, is refused") {
   }
 }
 
-TEST_CASE("a cursor of version 1 is still written byte for byte, and read") {
+TEST_CASE("a cursor of version 1 is read") {
   const std::string released =
       "Ad5Tf2UDBYDiz6oGBAMKAQsBCwQABAHQDwAAAQMDAAUFAAcAAAEAAAMA__________9_AI88EOs";
-  CHECK(encode_cursor_v1(some_cursor(), "users", "a") == released);
   const Result<FeedCursor> read = decode_cursor(released, "users", "a");
   REQUIRE(read.has_value());
   CHECK(*read == some_cursor());

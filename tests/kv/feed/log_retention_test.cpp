@@ -1,6 +1,5 @@
 #include "kv/replica/log_retention.hpp"
 
-#include "base/feature.hpp"
 #include "kv/repair/trim_step.hpp"
 #include "tests/kv/samples.hpp"
 #include "tests/support/catch.hpp"
@@ -20,13 +19,12 @@ constexpr Instant start{1h};
 constexpr WallTime hour_us = WallTime{3600} * 1'000'000;
 constexpr std::uint32_t mebibyte = 1 << 20;
 
-RetentionPolicy policy_at(std::uint32_t level, const std::string& small = "small") {
+RetentionPolicy policy_with(const std::string& small = "small") {
   cluster::Settings settings;
   settings.cluster = 7;
   settings.arcs = 4;
   settings.nodes.push_back({NodeId(1), "n1", "10.0.0.1", 7070, 7170, "z", 1});
   cluster::ViewParts parts = cluster::first_view(settings).parts();
-  parts.feature_level = level;
   cluster::BucketProperties bucket;
   bucket.watch = true;
   parts.buckets["quiet"] = bucket;
@@ -59,7 +57,7 @@ struct Log {
     return summary.unrelated_to(bucket_hash(bucket));
   }
 
-  RetentionPolicy policy = policy_at(level_of(Feature::history));
+  RetentionPolicy policy = policy_with();
   LogSummary summary;
   RetainedRows retained;
 };
@@ -71,15 +69,6 @@ TEST_CASE("the row of an unwatched bucket goes at once, and only that bucket mis
   CHECK(log.release(1, "unwatched", 0s));
   CHECK(log.unrelated_to("quiet") == DotSet{dot(n0, 1)});
   CHECK(log.unrelated_to("unwatched").empty());
-}
-
-TEST_CASE("before the upgrade is finalized all rows are retained, and none is summarized") {
-  Log log;
-  log.policy = policy_at(5);
-  CHECK_FALSE(log.release(1, "unwatched", 0s));
-  CHECK(log.summary.encode().empty());
-  CHECK(log.plan(9min).removals.empty());
-  CHECK(log.plan(10min).removals.size() == 1);
 }
 
 TEST_CASE("each bucket's rows stay for its own retention") {
@@ -125,7 +114,7 @@ TEST_CASE("a bucket with the same tag takes nothing from another's history") {
   for (int i = 0; bucket_tag(twin) != bucket_tag("day"); ++i) twin = std::to_string(i);
   const bool watched = GENERATE(false, true);
   Log log;
-  if (watched) log.policy = policy_at(level_of(Feature::history), twin);
+  if (watched) log.policy = policy_with(twin);
   log.release(1, "day", 0s);
   CHECK(log.release(2, twin.c_str(), 1s, 5 * mebibyte) == !watched);
   CHECK(log.plan(1min).remaining.at(bucket_hash("day")).bytes == 10);

@@ -15,7 +15,7 @@ constexpr auto open_kind = static_cast<std::uint16_t>(TransferKind::open);
 
 /// Three owners of arc 1, all at it.
 struct Owners : Transfer {
-  explicit Owners(std::uint64_t seed = 1) : Transfer(seed) {
+  explicit Owners(std::size_t keys_in_chunk = 4) : Transfer(1, keys_in_chunk) {
     for (const NodeId id : {source_a, source_b, joiner}) {
       host(id).fence.epoch = 1;  // as the view has it: nothing moves
       host(id).repair().start();
@@ -93,7 +93,7 @@ TEST_CASE("hints that never end do not keep a node from what is not among them",
 }
 
 TEST_CASE("a key that a node cannot read keeps it from no other, and is not claimed", "[repair]") {
-  Owners t;
+  Owners t(20);  // differences of more than a chunk would become a stream
   for (unsigned key = 0; key < 20; ++key) t.spread(t.a().put(key, "old"));
   rot(t.j(), key_of(5));
   std::vector<SentFrame> sent;
@@ -180,6 +180,7 @@ TEST_CASE("owners that agree say no more than a hash", "[repair]") {
 TEST_CASE("writes that all owners have leave the dot log", "[repair]") {
   Owners t;
   for (unsigned key = 0; key < 20; ++key) t.spread(t.a().put(key, "v"));
+  for (const NodeId id : {source_a, source_b, joiner}) t.host(id).index_log();
   CHECK(t.log_rows() == 60);
   t.scheduler.run_for(30s);
   CHECK(t.log_rows() == 0);
@@ -189,7 +190,11 @@ TEST_CASE("writes that all owners have leave the dot log", "[repair]") {
 std::uint64_t batches_to_trim(Duration job) {
   Owners t;
   t.a().repair().pause(true);
-  for (unsigned write = 0; write < 400; ++write) t.spread(t.a().put(write % 20, "v"));
+  for (unsigned write = 0; write < 400; ++write) {
+    const SentFrame sent = t.a().put(write % 20, "v");
+    t.a().index_log();
+    t.spread(sent);
+  }
   const std::uint64_t before = t.a().db().stats().commits;
   t.a().machine().lane_timing() = {job, job};
   t.a().repair().pause(false);

@@ -1,5 +1,5 @@
-// From feature level 3 an engine batch writes one row of the dot log. The log must still name every
-// write that an owner lacks, and leave no row behind.
+// An engine batch writes one row of the dot log. The log must still name every write that an
+// owner lacks, and leave no row behind.
 #include "base/random.hpp"
 #include "kv/feed/change_log.hpp"
 #include "kv/storage/dot_log_reader.hpp"
@@ -11,7 +11,7 @@ namespace {
 using namespace std::chrono_literals;
 
 struct Journaling : Transfer {
-  explicit Journaling(std::uint64_t seed = 1) : Transfer(seed) { set_feature_level(3); }
+  explicit Journaling(std::uint64_t seed = 1) : Transfer(seed) {}
 
   void start_repair() {
     for (TransferHost* host : {&a(), &b(), &j()}) {
@@ -41,18 +41,6 @@ DotSet logged(TransferHost& host, ArcId arc = arc1) {
   return dots;
 }
 
-void index_all(TransferHost& host) {
-  REQUIRE(host.run(host.home().committer().journal().index_all(host.lane())));
-}
-
-TEST_CASE("below feature level 3 every write has a row that release 0.2.0 reads", "[journal]") {
-  Transfer t;
-  t.set_feature_level(2);
-  fill(t.a());
-  CHECK(indexed_rows(t.a()) == few);
-  CHECK(t.a().rows(changes_table) == few);
-}
-
 TEST_CASE("writes that all owners confirm never get rows of their own", "[journal]") {
   Journaling t;
   t.start_repair();
@@ -71,7 +59,7 @@ TEST_CASE("writes that all owners confirm never get rows of their own", "[journa
 TEST_CASE("pulls and watches read per-dot rows and the journal together", "[journal]") {
   Journaling t;
   REQUIRE(t.b().deliver(fill(t.a()).front()));  // a replica without any write streams
-  index_all(t.a());
+  t.a().index_log();
   t.a().remove(3);
   t.a().put(few, "new");
   REQUIRE(indexed_rows(t.a()) == few);
@@ -120,7 +108,7 @@ TEST_CASE("a full journal gives new entries their own rows", "[journal]") {
   }
   CHECK(indexed_rows(t.a()) >= 20);
   CHECK(indexed_rows(t.a()) < 60);
-  index_all(t.a());
+  t.a().index_log();
   CHECK(indexed_rows(t.a()) == writes);
   t.a().put(1, "v");
   CHECK(indexed_rows(t.a()) == writes);
@@ -155,7 +143,7 @@ TEST_CASE("the entries of a removed arc get no rows, also after a restart", "[jo
       t.a().kill();
       t.a().start();
     }
-    index_all(t.a());
+    t.a().index_log();
     CHECK(t.a().rows(changes_table) == 0);
   }
 }

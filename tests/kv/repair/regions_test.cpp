@@ -34,7 +34,6 @@ cluster::View view_with(const cluster::Layout& layout) {
   for (unsigned id = eu1; id <= us3; ++id)
     parts.nodes.push_back(
         {NodeId{id}, "n" + std::to_string(id), "", 7070, 7170, "", 1, false, id < us1 ? eu : us});
-  parts.feature_level = 3;
   parts.changed_at.assign(arc1.arc_count(), 1);  // the epoch of the fences
   parts.region_names = {{eu, "eu"}, {us, "us"}};
   parts.regions.others.emplace(us, ring_from(us1));

@@ -123,13 +123,12 @@ TEST_CASE("without fallback nodes, a delete can miss only the put of a minority"
   CHECK(hides_put(survey, 3, 1));
 }
 
-TEST_CASE("all replicas are read beside a node that lags, or is of an older release") {
+TEST_CASE("all replicas are read beside a node that lags") {
   const ScanQuorums quorums{{{first, second, third}, 2}};
   ReplicaSurvey survey;
   survey.add(second, Backlog());
   CHECK(coverage_after(survey).choose(quorums).size() == 2);
-  SECTION("lagging") { survey.add(third, Backlog{{}, false, true}); }
-  SECTION("older") { survey.add(fallback, Error{ErrorCode::unsupported, "refused"}); }
+  survey.add(third, Backlog{{}, false, true});
   CHECK(coverage_after(survey).choose(quorums).size() == 3);
   CHECK(verdict_of(survey) == Completeness::complete);
 }

@@ -56,15 +56,6 @@ TEST_CASE("a new field takes the TTL of the latest PUT, although a later patch w
   CHECK(parts_text(b) == R"(9{"x":2,"z":1}0{"y":1})");
 }
 
-TEST_CASE("below feature level 4 the marker of the root has its released bytes") {
-  TypedReplica a(1);
-  const Outcome<DocumentPatch> empty = parse_document_patch("{}", true, {});
-  REQUIRE((empty && a.write({*empty}, "{}", {})));
-  REQUIRE(a.patch("{}"));
-  REQUIRE(a.object.live.size() == 1);
-  CHECK(a.object.live.front().value.view() == std::string(1, '\0'));
-}
-
 TEST_CASE("a renewal applies its TTL to all fields, and brings back none that has expired") {
   TypedReplica a(1), b(2);
   start_trial(a, b);
@@ -148,7 +139,7 @@ TEST_CASE("the parts of a document restore each field with its expiry") {
   CHECK(saved == R"(0{"name":"Ann","plan":{"kind":"paid"}}9{"plan":{"coupon":[null]},"tags":{}})");
   restored.now = a.now;
   const auto patch = parse_document_parts(document_parts(a.object.live, a.now), {});
-  REQUIRE((patch && restored.write({*patch, false, true}, "", {})));
+  REQUIRE((patch && restored.write({*patch, false}, "", {})));
   CHECK(parts_text(restored) == saved);
   pass_time(9, a, restored);
   CHECK(restored.text() == R"({"name":"Ann","plan":{"kind":"paid"}})");

@@ -26,7 +26,7 @@ SharedBytes joined(const std::vector<SharedBytes>& pieces) {
 
 /// Holds every field of the object, and is what the scrub compares.
 std::string ordinary(const Object& object) { return std::string(joined(encode_record(object))); }
-SharedBytes stored(const Object& object) { return joined(stored_record(object, {}, true)); }
+SharedBytes stored(const Object& object) { return joined(stored_record(object, {})); }
 
 Object folded(const SharedBytes& record) {
   Result<Object> object = decode_whole_record(record, Folding::on);
@@ -176,15 +176,14 @@ TEST_CASE("the bytes of a text record are fixed for ever", "[text-record]") {
   CHECK(stored(object).view() == expected + R"({"a":{"b":1},"c":"x"})");
 }
 
-TEST_CASE("a text record is neither sent nor stored without its feature", "[text-record]") {
+TEST_CASE("a document is stored as text, whichever head it arrived with", "[text-record]") {
   const Object object = sample();
-  const SharedBytes received = encode_frame_head(object.live, true);
+  const SharedBytes received = encode_frame_head(object.live);
   CHECK(joined(record_pieces(received, object.live)).view() == stored(object).view());
-  CHECK(joined(stored_record(object, received, false)).view() == ordinary(object));
-  CHECK(joined(stored_record(object, {}, false)).view() == ordinary(object));
-  const SharedBytes earlier = encode_frame_head(object.live, false);
+  CHECK(joined(stored_record(object, received)).view() == received.view());
+  const SharedBytes earlier = encode_record_head(object.live, {});
   CHECK(joined(record_pieces(earlier, object.live)).view() == ordinary(object));
-  CHECK(joined(stored_record(object, earlier, true)).view() == received.view());
+  CHECK(joined(stored_record(object, earlier)).view() == received.view());
 }
 
 TEST_CASE("a document that its text does not describe keeps the ordinary record", "[text-record]") {

@@ -63,13 +63,13 @@ struct TypedReplica {
   Status write_document(const std::string& json, bool replaces, const Options& options) {
     Outcome<DocumentPatch> patch = parse_document_patch(json, replaces, {});
     REQUIRE(patch.has_value());
-    return write({std::move(*patch), !replaces, true}, json, options);
+    return write({std::move(*patch), !replaces}, json, options);
   }
   Status renew(const std::string& json, std::uint64_t ttl_seconds) {
     Outcome<DocumentPatch> patch = parse_document_patch(json, false, {});
     REQUIRE(patch.has_value());
     patch->renews = true;
-    return write({std::move(*patch), false, true}, json, {"", ttl_seconds});
+    return write({std::move(*patch), false}, json, {"", ttl_seconds});
   }
   Status patch(const std::string& json, const Options& options) {
     return write_document(json, false, options);
@@ -130,7 +130,7 @@ struct TypedReplica {
   std::uint64_t counter = 0;
   WallTime now = 1'700'000'000 * one_second;
   WallTime clock_error = 0;    ///< How far `now` is ahead of the steady time.
-  bool keeps_history = false;  ///< Feature::document_history.
+  bool keeps_history = false;  ///< False: it writes documents as releases up to 0.4.0 stored them.
   WallTime synced = 0;
   StableWrites stable;
   HybridClock stamps;

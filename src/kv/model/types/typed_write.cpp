@@ -97,7 +97,7 @@ Result<Replacement> TypedWriter::write_document(const DocumentPatch& patch,
   PatchTimes times{request_.stamp, request_.stamp_lead, {request_.expires}};
   if (write_.keeps_expiry)
     times.expiry = document_expiry(live_, time_.earliest).value_or(times.expiry);
-  else if (write_.records_origin)
+  else
     times.expiry.origin = request_.stamp;
   std::optional<Receipt> own;
   if (!request_.idempotency_key.empty()) {

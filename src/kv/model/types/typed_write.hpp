@@ -19,8 +19,7 @@ namespace ouro::kv {
 /// of a set's members are those of ordinary values.
 struct TypedWrite {
   std::variant<DocumentPatch, CounterUpdate> change;
-  bool keeps_expiry = false;    ///< If the key has a value.
-  bool records_origin = false;  ///< Feature::field_expiry: documents store DocumentExpiry::origin.
+  bool keeps_expiry = false;  ///< If the key has a value.
 };
 
 /// RequestId::content of any request. `write` is null unless it is a typed write.

@@ -138,17 +138,6 @@ Result<Welcome> decode_welcome(const Message& message) {
   return decode_answer<Welcome>(MessageKind::welcome, message);
 }
 
-Message encode_roster_request(const std::optional<Register>& asker) {
-  return make_message(MessageKind::roster,
-                      asker ? encode_command(Command{*asker, {}}) : std::string());
-}
-
-std::optional<Register> asker_of(const Message& roster_request) {
-  const Result<Command> command = decode_command(roster_request.meta);
-  if (!command || !std::holds_alternative<Register>(command->body)) return std::nullopt;
-  return std::get<Register>(command->body);
-}
-
 Message encode_epoch(MessageKind kind, Epoch epoch) {
   return make_message(kind, encode_fields(format_byte(wire_format), fixed_width(epoch)));
 }

@@ -22,11 +22,11 @@ constexpr Epoch cannot_part = ~Epoch{0};
 struct Welcome {
   std::uint64_t cluster = 0;
   std::uint64_t hash_seed = 0;
-  NodeId node{};                     ///< Its own id from now on; of a roster: who answers.
+  NodeId node{};                     ///< Its own id from now on.
   std::vector<PeerAddress> members;  ///< Whom it may talk to.
   NodeId next_node{};                ///< Ids below it were given to somebody.
   std::vector<NodeId> begun;         ///< Those of them that have run before, ascending.
-  std::uint64_t founding = 0;        ///< The founding id, if the cluster has one; 0 in a roster.
+  std::uint64_t founding = 0;        ///< The founding id, if the cluster has one.
 };
 
 /// What a process says it is.
@@ -48,14 +48,14 @@ struct LogEnd {
 struct SurveyRequest {
   static const Rpc<SurveyRequest, LogEnd> rpc;
   /// If there are any, a member without a leader follows only these from now on; see
-  /// ReplicatedMetadata::follow_only(). Needs feature level 5.
+  /// ReplicatedMetadata::follow_only().
   std::vector<NodeId> survivors{};
 };
 
 struct TakeoverRequest {
   static const Rpc<TakeoverRequest, Applied> rpc;
   LogEnd surveyed;
-  std::vector<NodeId> lost;  ///< Ascending. Needs feature level 5 unless it is empty.
+  std::vector<NodeId> lost;  ///< Ascending.
 };
 
 /// Asks which process listens at an address.
@@ -77,10 +77,6 @@ Message encode_request(MessageKind kind, const Command& command);
 Message encode_outcome(const Result<Applied>& outcome);
 Message encode_welcome(const Result<Welcome>& welcome);
 Message refused_message();
-/// A member says who asks and where it is now: the others may look for it elsewhere.
-Message encode_roster_request(const std::optional<Register>& asker = {});
-/// Nothing of a stranger.
-std::optional<Register> asker_of(const Message& roster_request);
 Message encode_epoch(MessageKind kind, Epoch epoch);
 
 /// Errors: corruption, unsupported; of answers also the error that the other node answered.

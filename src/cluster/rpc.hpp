@@ -28,7 +28,7 @@ struct MessageCodec {
   Result<Decoded> (*decode)(const Message&);
 };
 
-/// The refusal of Rpc::if_malformed and Rpc::if_refused. Only requests of the layer kv set them;
+/// The refusal of Rpc::if_malformed. Only requests of the layer kv set that;
 /// this layer's own MessageKind::refused has another number.
 constexpr auto refusal_kind = kv::MessageKind::refused;
 
@@ -43,8 +43,6 @@ struct Rpc {
   MessageCodec<Request, Request> request;
   MessageCodec<Response, Value> response;
   IfMalformed if_malformed = IfMalformed::report;
-  /// For a request that is also sent to releases that refuse it: the text of the error unsupported.
-  const char* if_refused = nullptr;
 };
 
 template <class Request>
@@ -76,11 +74,9 @@ Message encode_reply(const ResponseTo<Request>& response) {
   return Request::rpc.response.encode(response);
 }
 
-/// Errors: the one that the peer returned; corruption; unsupported as in Rpc::if_refused.
+/// Errors: the one that the peer returned; corruption.
 template <PeerRequest Request>
 ResponseTo<Request> decode_reply(const Message& message) {
-  if (Request::rpc.if_refused != nullptr && has_kind(message, refusal_kind))
-    return Error{ErrorCode::unsupported, Request::rpc.if_refused};
   return Request::rpc.response.decode(message);
 }
 

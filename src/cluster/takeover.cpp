@@ -1,6 +1,5 @@
 #include "cluster/takeover.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/call.hpp"
 #include "cluster/state/command_codec.hpp"
 #include "cluster/state/counter_slots.hpp"
@@ -47,10 +46,6 @@ Task<Result<Applied>> Takeover::run(std::set<NodeId> lost, Instant deadline) {
   const Status led = co_await metadata_.catch_up(soon);
   const std::shared_ptr<const State> state = metadata_.state();
   if (led) co_return Applied{.epoch = state->epoch, .what = "the metadata has a leader"};
-  if (!supports(state->feature_level, Feature::region_autonomy))
-    co_return Error{ErrorCode::unsupported,
-                    "below feature level 4, the metadata can only be "
-                    "recovered offline: see ouro cluster recover"};
   std::set<NodeId> survivors;
   for (const auto& [node, member] : state->members)
     if (!member.lost && !lost.contains(node)) survivors.insert(node);
@@ -61,7 +56,7 @@ Task<Result<Applied>> Takeover::run(std::set<NodeId> lost, Instant deadline) {
   auto best = co_await choose(survivors, SurveyRequest(), deadline);
   // If the link returned now, a survivor could commit entries that the chosen node lacks. A second
   // survey prevents that; the first one keeps an attempt that must fail from binding anyone.
-  if (best && supports(state->feature_level, Feature::atomic_takeover)) {
+  if (best) {
     deadline = std::min(deadline, loop_.clock().now() + promise_time / 2);
     const SurveyRequest binding{{survivors.begin(), survivors.end()}};
     best = co_await choose(survivors, binding, deadline);
@@ -95,8 +90,8 @@ Task<Result<std::pair<LogEnd, NodeId>>> Takeover::choose(std::set<NodeId> surviv
   co_return best;
 }
 
-// Usually there is nothing to do. But below feature level 5 the request names no nodes, and entries
-// that the new leader had not applied yet can invalidate its commands.
+// Usually there is nothing to do. But entries that the new leader had not applied yet can
+// invalidate its commands.
 Task<Status> Takeover::confirm_loss(std::vector<NodeId> lost, Instant deadline) {
   const auto commands = loss_commands(*metadata_.state(), std::move(lost), loop_.clock().wall());
   if (!commands) co_return commands.error();
@@ -109,7 +104,6 @@ Task<Status> Takeover::confirm_loss(std::vector<NodeId> lost, Instant deadline) 
 
 Task<Result<Applied>> Takeover::appoint(NodeId node, TakeoverRequest request, Instant deadline) {
   if (node == self_) co_return co_await lead(std::move(request), deadline);
-  if (!supports(metadata_.state()->feature_level, Feature::atomic_takeover)) request.lost.clear();
   Message message = encode(request);
   const auto reply =
       co_await loop_.peers().call(node, PeerLane::control, std::move(message), deadline);

@@ -22,7 +22,7 @@ class Takeover {
 
   /// Declares `lost` lost in the same step. Changes nothing if there is a leader.
   /// Errors: denied if the other voters are a majority; busy if another member does not respond;
-  /// unsupported below feature level 4; those of ForgetLost.
+  /// those of ForgetLost.
   Task<Result<Applied>> run(std::set<NodeId> lost, Instant deadline);
 
   static bool takes(const Message& request);

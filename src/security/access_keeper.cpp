@@ -1,7 +1,6 @@
 #include "security/access_keeper.hpp"
 
 #include "base/coding.hpp"
-#include "base/feature.hpp"
 #include "cluster/state/access_rules.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/post.hpp"
@@ -147,12 +146,6 @@ Task<void> AccessKeeper::enroll() {
   const std::optional<TokenDigest> token =
       parse_admin_token(parts_.control.settings()->admin_token);
   const std::shared_ptr<const cluster::State> state = parts_.control.state();
-  if (!supports(state->feature_level, Feature::access_control)) {
-    warn_once(
-        "users and tokens need feature level 2: once all nodes run this version, run ouro cluster "
-        "feature-level 2 against a node on which auth is not required");
-    co_return;
-  }
   if (!token) co_return;
   const std::string& id = token->id;
   if (std::ranges::find(state->access.enrolled, id) != state->access.enrolled.end()) {

@@ -26,7 +26,6 @@ struct JwksKeeper::Job {
   JwksCache cache;
   std::optional<std::string> known;  // the text of the keys in use
   WallTime now = 0;
-  bool may_store = false;
   bool store_due = false;  // even if the text is unchanged
 };
 
@@ -104,11 +103,7 @@ Task<void> JwksKeeper::load(std::size_t issuer) {
   source.due = Instant::max();
   if (std::exchange(source.requested, false)) source.next_request = began + jwks_reload_interval;
   const IssuerSettings& settings = trust_.settings.issuers[issuer];
-  const Job job{settings,
-                parts_.cache,
-                source.text,
-                parts_.clock.wall(),
-                settings.jwks.remote && parts_.may_store(),
+  const Job job{settings, parts_.cache, source.text, parts_.clock.wall(),
                 began >= source.next_store};
   auto begin = [this, issuer, &job](Reply<Outcome> reply) {
     loaders_[issuer].lane->post([job, reply = std::move(reply)]() mutable { reply(perform(job)); });
@@ -134,7 +129,7 @@ JwksKeeper::Outcome JwksKeeper::perform(const Job& job) {
     if (const Status parsed = parse(*text); !parsed)
       outcome.problem = job.issuer.jwks.location + ": " + parsed.error().message;
   if (outcome.problem.empty()) {
-    if (job.may_store && (job.store_due || outcome.keys != nullptr))
+    if (job.issuer.jwks.remote && (job.store_due || outcome.keys != nullptr))
       outcome.stored.emplace(job.cache.store(job.issuer, *text, job.now));
   } else if (job.issuer.jwks.remote && !job.known) {
     if (const std::optional<std::string> cached = job.cache.load(job.issuer, job.now))

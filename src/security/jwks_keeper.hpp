@@ -30,7 +30,6 @@ class JwksKeeper {
     IdentityTrust& trust;
     Clock& clock;
     JwksCache cache;
-    std::function<bool()> may_store;                   ///< Whether the cache may be written yet.
     std::function<std::unique_ptr<Lane>()> make_lane;  ///< Called once for each issuer.
     /// Called when the keys or the problem have changed.
     std::function<void(const IssuerSettings&, const KeySet&)> changed;

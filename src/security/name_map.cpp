@@ -2,6 +2,8 @@
 
 #include "cluster/state/access_rules.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -52,7 +54,7 @@ std::string escape_match(std::string_view match) {
     if (!resembles_escape && cluster::check_access_name("user", std::string{'x', c}))
       escaped += c;
     else
-      escaped.append({'_', digits[byte >> 4], digits[byte & 15]});
+      escaped += fmt::format("_{:02X}", byte);
   }
   return escaped;
 }

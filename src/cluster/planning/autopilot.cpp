@@ -1,6 +1,5 @@
 #include "cluster/planning/autopilot.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/apply/apply.hpp"
 #include "cluster/planning/autopilot_checks.hpp"
 #include "cluster/planning/blocked_moves.hpp"
@@ -73,7 +72,6 @@ class Decider {
   /// Without a plan.
   [[nodiscard]] AutoStep step_for(const AutoActions& actions) const {
     AutoStep step{state_.epoch, actions};
-    if (!supports(state_.feature_level, Feature::absent_replicas)) return step;
     for (const auto& [node, action] : actions)
       if (drains_node(action) && !facts_.is_healthy(node))
         step.down[node] = action == AutoAction::out && facts_.of(node).was_sick;

@@ -1,7 +1,6 @@
 #include "cluster/planning/blocked_moves.hpp"
 
 #include "base/check.hpp"
-#include "base/feature.hpp"
 #include "cluster/state/layouts.hpp"
 #include "cluster/state/shard_placement.hpp"
 
@@ -117,12 +116,8 @@ Blockage BlockedMoves::all() {
 
 bool needs_every_replica(const State& state, const BucketProperties& bucket) {
   if (bucket.conflicts == Conflicts::strong) return bucket.n < 3;
-  const bool excuses_one = supports(state.feature_level, Feature::absent_replicas);
   return relies_on_every_replica(state, bucket) ||
-         std::ranges::any_of(
-             effective_layout(bucket, state.table.first), [&](const RegionReplicas& part) {
-               return part.n == 1 || (!excuses_one && (part.n == 2 || bucket.w == 1));
-             });
+         std::ranges::contains(effective_layout(bucket, state.table.first), 1U, &RegionReplicas::n);
 }
 
 }  // namespace ouro::cluster

@@ -1,6 +1,5 @@
 #include "cluster/planning/bucket_edit.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/planning/outage_remedy.hpp"
 #include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/rules.hpp"
@@ -43,10 +42,8 @@ BucketStep creation_step(const BucketEdit& edit) {
 }
 
 /// Rejects an impossible type before the bucket is searched for keys and its writes are suspended.
-Status check_typed_bucket(const State& state, const SetBucket& set) {
-  if (set.properties.type == BucketType::value) return {};
-  if (Status valid = check_properties(set.properties); !valid) return valid;
-  return check_level({set, {}}, state.feature_level);
+Status check_typed_bucket(const BucketProperties& properties) {
+  return properties.type == BucketType::value ? Status() : check_properties(properties);
 }
 
 // A bucket that seems empty and would begin a new generation is searched again while its writes are
@@ -54,12 +51,12 @@ Status check_typed_bucket(const State& state, const SetBucket& set) {
 Result<BucketStep> configuration_step(const State& state, const BucketEdit& edit,
                                       const EditProgress& progress) {
   SetBucket set{edit.name, edit.properties, BucketContent::unknown, progress.hold, edit.basis};
-  if (const Status possible = check_typed_bucket(state, set); !possible) return possible.error();
+  if (const Status possible = check_typed_bucket(set.properties); !possible)
+    return possible.error();
   if (becomes_strong(state, edit)) return creation_step(edit);
   const BucketProperties present = bucket(state, edit.name);
   // Scans disregard fallback nodes only if the bucket was empty when it became strict.
-  const bool becomes_strict = supports(state.feature_level, Feature::arc_holders) &&
-                              has_strict_writes(edit.properties) && !has_strict_writes(present);
+  const bool becomes_strict = has_strict_writes(edit.properties) && !has_strict_writes(present);
   if (has_shards(state, edit.name) ||
       !(becomes_strict || depends_on_keys(present, edit.properties)))
     return BucketStep{StepKind::commit, std::move(set)};

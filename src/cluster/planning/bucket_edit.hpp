@@ -58,7 +58,7 @@ struct BucketStep {
 };
 
 /// Errors: busy if the edit depends on keys that cannot be ruled out; not_found for a drop of
-/// nothing; those of check_properties(), check_level() and check_restore_lock().
+/// nothing; those of check_properties() and check_restore_lock().
 Result<BucketStep> next_bucket_step(const State& state, const BucketEdit& edit,
                                     const EditProgress& progress);
 

@@ -85,24 +85,20 @@ Status BucketTrial::seal(const std::string& name, CommandBody command) {
 // Plays the part of the members, which confirm the suspension.
 Status BucketTrial::create_strong(CreateStrong create) {
   if (Status suspended = execute(create); !suspended) return suspended;
-  std::vector<std::string> missing;
-  for (const auto& [id, known] : state_.members)
-    if (down_.contains(id) && !known.lost) missing.push_back(known.name);
+  const bool all_confirm = std::ranges::none_of(state_.members, [this](const auto& entry) {
+    return down_.contains(entry.first) && !entry.second.lost;
+  });
   const std::vector<std::string> silent = unreachable_holders(
       state_, create.name, [this](NodeId node) { return !down_.contains(node); });
-  if (!missing.empty() && !supports(state_.feature_level, Feature::region_autonomy))
-    return needs_unreachable_nodes(missing);
   if (silent.size() >= unseen_from(state_, create.name, create.properties, silent))
     return needs_unreachable_nodes(silent);
-  create.step = missing.empty() ? CreateStep::activate : CreateStep::activate_without_all;
+  create.step = all_confirm ? CreateStep::activate : CreateStep::activate_without_all;
   create.since = state_.strong.at(create.name).since;
   return execute(std::move(create));
 }
 
 Status BucketTrial::execute(CommandBody body) {
-  const Command command{std::move(body), {}};
-  if (Status able = check_level(command, state_.feature_level); !able) return able;
-  const Result<Applied> applied = apply(state_, command);
+  const Result<Applied> applied = apply(state_, {std::move(body), {}});
   return applied ? Status() : applied.error();
 }
 

@@ -128,7 +128,7 @@ class RestEstimator {
 
   /// Nothing if the node should have reported and did not.
   std::optional<Duration> window_of(NodeId node) const {
-    if (!knowledge_.progress.contains(node)) return knowledge_.unmetered_for;
+    if (!knowledge_.progress.contains(node)) return std::nullopt;
     const ReceiverProgress* const report = report_of(node);
     return report != nullptr ? report->window : Duration();
   }

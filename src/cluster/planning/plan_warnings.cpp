@@ -1,6 +1,5 @@
 #include "cluster/planning/plan_warnings.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/planning/bucket_quorums.hpp"
 #include "cluster/planning/outage_remedy.hpp"
 #include "cluster/state/families.hpp"
@@ -87,11 +86,10 @@ std::set<NodeId> missed(const State& state, const ArcLists& lists, ring::Arc arc
     if (has_regions(state) && !lists.changes(arc, family)) continue;
     const bool receives = !lists.receivers(arc, family).empty();
     const std::vector<NodeId> outgoing = lists.outgoing(arc, family);
-    const bool regional = supports(state.feature_level, Feature::region_autonomy) &&
-                          lists.is_regional_move(arc, family) &&
-                          std::ranges::none_of(outgoing, [&](NodeId node) {
-                            return silent.contains(node) && !state.members.at(node).lost;
-                          });
+    const bool regional =
+        lists.is_regional_move(arc, family) && std::ranges::none_of(outgoing, [&](NodeId node) {
+          return silent.contains(node) && !state.members.at(node).lost;
+        });
     const auto counted = counted_lists(state, lists.lists(arc, family).old_list);
     for (const auto& [nodes, span] : counted) {
       if (regional &&

@@ -1,6 +1,5 @@
 #include "cluster/planning/steward_plan.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/apply/apply.hpp"
 #include "cluster/planning/move_order.hpp"
 #include "cluster/state/shard_placement.hpp"
@@ -145,9 +144,8 @@ bool ConfirmationRule::is_met(ring::Arc arc, unsigned family,
   const std::vector<NodeId> old_list = lists_.lists(arc, family).old_list;
   const std::vector<NodeId> outgoing = lists_.outgoing(arc, family);
   const bool outgoing_know = std::ranges::all_of(outgoing, knows);
-  const bool regional = supports(state_.feature_level, Feature::region_autonomy) &&
-                        lists_.is_regional_move(arc, family) &&
-                        (outgoing_know || has_automatic_change(state_));
+  const bool regional =
+      lists_.is_regional_move(arc, family) && (outgoing_know || has_automatic_change(state_));
   const std::vector<CountedList> counted = counted_lists(state_, old_list);
   return std::ranges::all_of(counted, [&](const CountedList& list) {
     const auto know = static_cast<std::size_t>(std::ranges::count_if(list.nodes, knows));
@@ -182,9 +180,7 @@ std::vector<ring::Arc> arcs_to_finish(const State& state, const ArcLists& lists,
 }
 
 bool should_defer_shards(const State& state, const std::set<RegionId>& unreachable) {
-  if (!state.change || unreachable.empty() ||
-      !supports(state.feature_level, Feature::deferred_shard_moves))
-    return false;
+  if (!state.change || unreachable.empty()) return false;
   const auto has_moved = [](const ArcMove& move) { return move.phase == ArcPhase::after; };
   const auto is_here = [&](NodeId node) {
     return !is_lost(state, node) && !unreachable.contains(region_of(state, node));

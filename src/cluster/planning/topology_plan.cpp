@@ -1,6 +1,5 @@
 #include "cluster/planning/topology_plan.hpp"
 
-#include "base/feature.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/apply/apply.hpp"
@@ -252,7 +251,6 @@ Result<TopologyPlan> plan_bucket_change(const State& state, const std::string& n
     command.body = SetDefaults{properties};
   else if (properties.conflicts == Conflicts::strong && !state.strong.contains(name))
     command.body = CreateStrong{name, CreateStep::suspend, 0, properties};
-  if (const Status able = check_level(command, state.feature_level); !able) return able.error();
   State next = state;
   if (const Result<Applied> applied = apply(next, command); !applied) return applied.error();
   // A change that was running before is not this plan's.
@@ -323,8 +321,7 @@ Result<TopologyPlan> plan_region_loss(const State& state, const std::string& reg
           " of its shards: a forced recovery keeps only what their other replicas have");
     Layout left = bucket(next, name).regions;
     const bool shrinks = std::erase_if(left, [lost](auto part) { return part.region == lost; }) > 0;
-    const bool grows = supports(state.feature_level, Feature::odd_shard_voters) &&
-                       with_another_replica(next, left).has_value();
+    const bool grows = with_another_replica(next, left).has_value();
     if (shrinks && !grows && stopped == 0 && !left.empty() && replica_count(left) % 2 == 0 &&
         plan.warnings.size() < PlannedRegions::listed_max)
       plan.warnings.push_back(even_layout_warning(state, name, std::move(left)));

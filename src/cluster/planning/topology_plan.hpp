@@ -44,8 +44,6 @@ struct PlanKnowledge {
   std::uint64_t key_cost = 0;        ///< What the throttle charges for a key on top of its bytes.
   std::set<NodeId> unmeasured = {};  ///< Members that did not report their sizes.
   std::map<NodeId, ReceiverProgress> progress = {};
-  /// Set if the feature level is too low for `progress`: the age of the running change.
-  std::optional<Duration> unmetered_for = {};
 };
 
 /// The size of one replica of an arc.

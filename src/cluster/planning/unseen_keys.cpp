@@ -1,6 +1,5 @@
 #include "cluster/planning/unseen_keys.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/state/holder_sets.hpp"
 #include "cluster/state/layouts.hpp"
 #include "cluster/state/quorum_needs.hpp"
@@ -18,8 +17,7 @@ namespace {
 bool may_store_keys(const State& state, const BucketProperties& properties, NodeId node) {
   if (!has_regions(state) || state.change) return true;
   const Seat& seated = *seat(state, node);
-  // Below that level, nothing records whether it was down while it was drained.
-  if (seated.weight == 0 && supports(state.feature_level, Feature::arc_holders)) return false;
+  if (seated.weight == 0) return false;
   const auto stores = [&](const BucketProperties& bucket) {
     const Layout layout = effective_layout(bucket, state.table.first);
     return std::ranges::count(layout, seated.region, &RegionReplicas::region) > 0;
@@ -71,7 +69,7 @@ std::size_t unseen_from(const State& state, const std::string& name, const Bucke
   for (const std::string& silent_name : silent)
     if (const auto node = member_named(state, silent_name)) counted.insert(*node);
   const std::size_t named = counted.size();
-  if (moves && supports(state.feature_level, Feature::region_autonomy)) {
+  if (moves) {
     const std::set<RegionId> away = unreachable_regions(state, [&](NodeId node) {
       return counted.contains(node) || !is_holder(state, present, node);
     });

@@ -88,7 +88,6 @@ Result<State> imagine(const State& state, const std::vector<Seat>& join,
                                {},
                                i < regions.size() ? regions[i] : ""},
                           imagined};
-    if (const Status able = check_level(command, next.feature_level); !able) return able.error();
     if (const Result<Applied> joined = apply(next, command); !joined) return joined.error();
   }
   for (const NodeId node : leave)

@@ -49,7 +49,6 @@ RelayPeers::RelayPeers(Parts parts)
     : direct_(parts.direct.peers()),
       clock_(parts.direct.clock()),
       control_(parts.control),
-      enabled_(parts.enabled),
       bulk_gate_(parts.direct),
       timer_(clock_.make_timer()),
       nursery_(parts.direct.executor(), clock_) {
@@ -162,9 +161,6 @@ Task<Message> RelayPeers::answer_wrapped(NodeId from, Message message, Instant d
   if (from == NodeId{} || !trailer || (trailer->lane == PeerLane::control) != control_ ||
       trailer->node == self_ || !admission_.welcome(trailer->node))
     return reply_at_once(not_served());
-  // The sender knows that the feature level allows it. A node that is cut off from the metadata
-  // leader learns of the level in no other way.
-  enabled_.store(true);
 
   const bool is_forward = message.kind == kind_of(RelayKind::forward);
   Message request = unwrap(std::move(message), *trailer);
@@ -227,16 +223,14 @@ Task<void> RelayPeers::maintain_routes() {
     std::erase_if(relayed_at_, [this](const auto& call) {
       return clock_.now() - call.second > route_probe_timeout;
     });
-    if (enabled_.load()) {
-      RouteTable::Links links;
-      links.remote = remote_;
-      for (const NodeId peer : peers_)
-        if (peer != self_) (direct_.reachable(peer) ? links.up : links.down).push_back(peer);
-      for (const Route route : routes_.update(links, clock_.now())) nursery_.spawn(probe(route));
-      std::vector<Route> lasting = routes_.lasting(clock_.now());
-      if (lasting != lasting_routes())
-        lasting_.publish(std::make_shared<const std::vector<Route>>(std::move(lasting)));
-    }
+    RouteTable::Links links;
+    links.remote = remote_;
+    for (const NodeId peer : peers_)
+      if (peer != self_) (direct_.reachable(peer) ? links.up : links.down).push_back(peer);
+    for (const Route route : routes_.update(links, clock_.now())) nursery_.spawn(probe(route));
+    std::vector<Route> lasting = routes_.lasting(clock_.now());
+    if (lasting != lasting_routes())
+      lasting_.publish(std::make_shared<const std::vector<Route>>(std::move(lasting)));
     co_await timer_->wait_until(clock_.now() + link_check_interval);
   }
 }

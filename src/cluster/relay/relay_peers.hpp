@@ -9,7 +9,6 @@
 #include "runtime/nursery.hpp"
 #include "runtime/world.hpp"
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -36,8 +35,7 @@ class RelayPeers final : public Peers, private PeerHandler {
 
   struct Parts {
     Loop& direct;
-    bool control = false;        ///< `direct` is the control loop.
-    std::atomic<bool>& enabled;  ///< Every member understands relayed calls.
+    bool control = false;  ///< `direct` is the control loop.
   };
   explicit RelayPeers(Parts parts);
 
@@ -91,7 +89,6 @@ class RelayPeers final : public Peers, private PeerHandler {
   Peers& direct_;
   Clock& clock_;
   const bool control_;
-  std::atomic<bool>& enabled_;
   PeerHandler* handler_ = nullptr;
   NodeId self_{};
   std::vector<NodeId> peers_;  // sorted; may include this node

@@ -1,7 +1,6 @@
 #include "cluster/relay/relay_world.hpp"
 
 #include "base/check.hpp"
-#include "base/feature.hpp"
 #include "cluster/relay/relay_peers.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
@@ -28,10 +27,8 @@ class RelayWorld::RelayLoop final : public Loop {
 
 RelayWorld::RelayWorld(World& direct) : direct_(direct) {
   for (std::size_t i = 0; i < direct.loop_count(); ++i)
-    loops_.push_back(
-        std::make_unique<RelayLoop>(RelayPeers::Parts{direct.loop(i), false, enabled_}));
-  loops_.push_back(
-      std::make_unique<RelayLoop>(RelayPeers::Parts{direct.control(), true, enabled_}));
+    loops_.push_back(std::make_unique<RelayLoop>(RelayPeers::Parts{direct.loop(i), false}));
+  loops_.push_back(std::make_unique<RelayLoop>(RelayPeers::Parts{direct.control(), true}));
 }
 
 RelayWorld::~RelayWorld() = default;
@@ -49,10 +46,6 @@ Task<void> RelayWorld::close() {
     Task<void> closed = on_executor(loop->executor(), loop->peers().close());
     co_await std::move(closed);
   }
-}
-
-void RelayWorld::set_feature_level(std::uint32_t level) {
-  if (supports(level, Feature::relay)) enabled_.store(true);
 }
 
 void RelayWorld::set_regions(const View& view, NodeId self) {

@@ -5,7 +5,6 @@
 #include "cluster/relay/route.hpp"
 #include "runtime/world.hpp"
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -28,8 +27,6 @@ class RelayWorld final : public World {
   /// On any loop.
   Task<void> close();
 
-  /// No call is relayed before the cluster has reached feature level 3. Any thread.
-  void set_feature_level(std::uint32_t level);
   /// Informs every loop which peers are in other regions. On the control loop, before the
   /// addresses of new members are set, so that their connections begin with compression.
   void set_regions(const View& view, NodeId self);
@@ -56,7 +53,6 @@ class RelayWorld final : public World {
   class RelayLoop;
 
   World& direct_;
-  std::atomic<bool> enabled_ = false;
   RegionLinks region_links_;
   std::vector<std::unique_ptr<RelayLoop>> loops_;  // the data loops, then the control loop
 };

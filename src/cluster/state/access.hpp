@@ -86,7 +86,7 @@ struct AccessToken {
   std::uint64_t expires = 0;  ///< 0: never.
   Epoch epoch = 0;            ///< At which it was issued; 0 if it was enrolled from a file.
   /// If not empty, the token is an AWS access key id, and never a bearer token. The secret is
-  /// derived from both. Needs Feature::dynamodb.
+  /// derived from both.
   std::string salt{};
 
   bool operator==(const AccessToken&) const = default;
@@ -152,8 +152,8 @@ struct ChangeAccess {
   /// its user is created if necessary and given the role admin.
   bool enroll = false;
   std::uint64_t expired_until = 0;  ///< Deletes the tokens that expired at or before this time.
-  Changes<Revocation> revocations;  ///< Needs feature level 3.
-  std::uint64_t basis = 0;          ///< See edit_basis.hpp.
+  Changes<Revocation> revocations;
+  std::uint64_t basis = 0;  ///< See edit_basis.hpp.
 };
 
 }  // namespace ouro::cluster

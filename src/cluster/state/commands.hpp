@@ -36,10 +36,9 @@ struct Join {
   std::string name;  ///< Empty: one is made of its id.
   Seat seat;
   /// The fingerprint of the TLS key that the node connected with, set by the member that received
-  /// the request. Needs feature level 2 unless it is empty.
+  /// the request.
   std::string key = {};
   /// Its region, which is created if necessary; `seat.region` is ignored. Empty: the first region.
-  /// Needs feature level 3 unless it is empty.
   std::string region = {};
 };
 
@@ -50,7 +49,7 @@ inline constexpr std::string_view joined_without_region = "the node itself, with
 struct Register {
   NodeId node{};
   Registration registration;
-  /// Identity::earlier_boots. Needs feature level 2 unless it is empty.
+  /// Identity::earlier_boots.
   std::vector<Boot> earlier_boots = {};
 };
 
@@ -86,7 +85,7 @@ struct Unstage {
 struct CommitPlan {
   std::uint64_t hash = 0;
   std::vector<NodeId> target;  ///< The owners after it, by arc, in what is then the first region.
-  /// The same in the other regions. Needs feature level 3 unless it is empty.
+  /// The same in the other regions.
   std::map<RegionId, std::vector<NodeId>> other_targets = {};
 };
 
@@ -219,7 +218,7 @@ enum class CreateStep : std::uint8_t {
   activate,  ///< Every member has applied `confirm`, and the name has no keys.
   cancel,
   /// As `activate`, but some members are unreachable. The bucket keeps its former generation, for
-  /// the writes that they accept. Needs feature level 4.
+  /// the writes that they accept.
   activate_without_all,
 };
 
@@ -343,7 +342,7 @@ struct AutoStep {
   std::vector<NodeId> target{};  ///< As in CommitPlan.
   std::map<RegionId, std::vector<NodeId>> other_targets{};
   /// The nodes that lose their arcs and are not healthy, and whether each is taken out for a
-  /// sickness. Needs Feature::absent_replicas.
+  /// sickness.
   std::map<NodeId, bool> down{};
 };
 
@@ -451,8 +450,9 @@ struct Command {
 
 /// The name of a command's kind, such as "stage_leave".
 std::string_view name(const Command& command);
-/// Error unsupported if older builds, which may be in a cluster at this feature level, cannot read
-/// the command: one that is in the log all the same ends them.
+/// Keeps a command out of the log if a member may be unable to read it, which would end it.
+/// Errors: unsupported if it needs a higher level; busy below `feature_level_base`, for everything
+/// but Register, ForgetLost and SetFeatureLevel.
 Status check_level(const Command& command, std::uint32_t level);
 
 }  // namespace ouro::cluster

@@ -15,6 +15,15 @@ std::uint64_t basis_from(const State& state, std::string_view bytes) {
   return supports(state.feature_level, Feature::property_patches) ? hash64(bytes) | 1 : 0;
 }
 
+/// 0 if the command has none.
+std::uint64_t basis_in(const CommandBody& command) {
+  if (const auto* const set = std::get_if<SetBucket>(&command)) return set->basis;
+  if (const auto* const create = std::get_if<CreateStrong>(&command)) return create->basis;
+  if (const auto* const set = std::get_if<SetDefaults>(&command)) return set->basis;
+  const auto* const change = std::get_if<ChangeAccess>(&command);
+  return change != nullptr ? change->basis : 0;
+}
+
 bool is_present_basis(const State& state, const CommandBody& command, std::uint64_t basis) {
   const auto is_of_bucket = [&](std::string_view name) {
     return basis == bucket_basis(state, name) || basis == overwriting_basis(state, name);
@@ -51,14 +60,6 @@ std::uint64_t users_basis(const State& state, const ChangeAccess& change) {
     if (const auto user = state.access.users.find(changed.first); user != state.access.users.end())
       bytes += encode_fields(user->first, user->second);
   return basis_from(state, bytes);
-}
-
-std::uint64_t basis_in(const CommandBody& command) {
-  if (const auto* const set = std::get_if<SetBucket>(&command)) return set->basis;
-  if (const auto* const create = std::get_if<CreateStrong>(&command)) return create->basis;
-  if (const auto* const set = std::get_if<SetDefaults>(&command)) return set->basis;
-  const auto* const change = std::get_if<ChangeAccess>(&command);
-  return change != nullptr ? change->basis : 0;
 }
 
 Status check_basis(const State& state, const CommandBody& command) {

@@ -19,8 +19,6 @@ std::uint64_t defaults_basis(const State& state);
 /// Of the users that `change` names, whether they exist or not.
 std::uint64_t users_basis(const State& state, const ChangeAccess& change);
 
-/// 0 if the command has none.
-std::uint64_t basis_in(const CommandBody& command);
 /// Error stale_epoch if the command has another basis than the state.
 Status check_basis(const State& state, const CommandBody& command);
 

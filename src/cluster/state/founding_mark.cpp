@@ -2,7 +2,6 @@
 
 #include "base/base64.hpp"
 #include "base/coding.hpp"
-#include "base/feature.hpp"
 
 namespace ouro::cluster {
 namespace {
@@ -22,11 +21,9 @@ FoundingMark::Tag tag_of_cursor(std::string_view cursor) {
 
 }  // namespace
 
-FoundingMark::FoundingMark(std::uint64_t founding_id, std::uint32_t feature_level, bool required)
-    : founding_id_(founding_id) {
+FoundingMark::FoundingMark(std::uint64_t founding_id, bool required) : founding_id_(founding_id) {
   if (founding_id == 0) return;
   own_ = static_cast<std::uint32_t>(founding_id ^ (founding_id >> 32));
-  issues_ = supports(feature_level, Feature::founded_tokens);
   required_ = required;
 }
 

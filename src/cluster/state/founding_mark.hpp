@@ -2,7 +2,7 @@
 //
 // A cluster that is rebuilt from the same configuration has the same ids, hash seed and bucket
 // generations, but another history. A context or cursor of the earlier one would describe writes
-// that have not happened yet, so from feature level 4 each carries a tag of its founding id.
+// that have not happened yet, so each carries a tag of its founding id.
 #pragma once
 
 #include <cstdint>
@@ -15,18 +15,17 @@ namespace ouro::cluster {
 /// Which tag a cluster issues, and which it accepts. The default value issues none and accepts all.
 class FoundingMark {
  public:
-  /// 32 bits of a founding id. Nothing stands for the forms of feature levels 1 to 3.
+  /// 32 bits of a founding id. Nothing stands for the unmarked forms, which releases before
+  /// 0.4.0 issued and clients may have stored.
   using Tag = std::optional<std::uint32_t>;
 
   FoundingMark() = default;
   /// `required`: the cluster has issued tags since it was founded.
-  FoundingMark(std::uint64_t founding_id, std::uint32_t feature_level, bool required);
+  FoundingMark(std::uint64_t founding_id, bool required);
 
   /// As State::founding_id.
   std::uint64_t founding_id() const { return founding_id_; }
-  Tag issued() const { return issues_ ? own_ : std::nullopt; }
-  /// A node accepts its cluster's tag before it has learned of the level that issues it. If release
-  /// 0.1.0 founded the cluster, it learns the founding id only then, and accepts any tag before.
+  Tag issued() const { return own_; }
   bool accepts(Tag tag) const { return tag ? !own_ || tag == own_ : !required_; }
 
   /// Prepends issued() to a cursor of any kind, as 8 base64url characters.
@@ -36,7 +35,6 @@ class FoundingMark {
  private:
   std::uint64_t founding_id_ = 0;
   Tag own_;
-  bool issues_ = false;
   bool required_ = false;
 };
 

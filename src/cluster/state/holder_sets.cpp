@@ -1,6 +1,5 @@
 #include "cluster/state/holder_sets.hpp"
 
-#include "base/feature.hpp"
 #include "base/quorum_counts.hpp"
 #include "cluster/state/quorum.hpp"
 
@@ -98,9 +97,7 @@ bool can_acknowledge_alone(const View& view, std::string_view bucket,
 }
 
 bool would_gain_from_fewer_fallbacks(const View& view) {
-  if (!view.supports(Feature::arc_holders) ||
-      view.parts().holders.fallback_nodes != FallbackNodes::all)
-    return false;
+  if (view.parts().holders.fallback_nodes != FallbackNodes::all) return false;
   const auto is_large = [&view](const RegionReplicas& part) {
     const ring::Ring* const regional = view.ring(part.region);
     return regional != nullptr && regional->members().size() > std::size_t{2} * part.n;

@@ -25,7 +25,7 @@ struct IndexLimits {
   static constexpr std::size_t prefix_bytes = 256;
 };
 
-/// Versions differ in their rows (docs/formats.md). Version 2 needs Feature::index_v2.
+/// Versions differ in their rows (docs/formats.md).
 constexpr std::uint8_t index_version_max = 2;
 
 struct IndexDefinition {

@@ -1,7 +1,5 @@
 #include "cluster/state/next_owners.hpp"
 
-#include "base/feature.hpp"
-
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -16,8 +14,7 @@ ring::PlanRequest region_request(const State& state, RegionId region,
   const auto part = std::ranges::find(layout, region, &RegionReplicas::region);
   request.n = part != layout.end() ? part->n : state.defaults.configured_n();
   request.members = std::move(members);
-  // The node that commits a plan may compute it again, so all releases present must agree on it.
-  request.even_spacing = supports(state.feature_level, Feature::even_spacing);
+  request.even_spacing = true;
   const std::vector<NodeId>* const owners = owners_in(state.table, region);
   if (owners == nullptr) {
     request.arc_count = state.arc_count();

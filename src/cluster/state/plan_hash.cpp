@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 #include "base/hash.hpp"
+#include "base/text.hpp"
 
 #include <charconv>
 #include <set>
@@ -76,12 +77,7 @@ std::uint64_t plan_hash(const State& state, const std::vector<NodeId>& target,
   return hash64(bytes, plan_seed);
 }
 
-std::string plan_hash_text(std::uint64_t hash) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text(16, '0');
-  for (std::size_t i = 16; i-- > 0; hash >>= 4) text[i] = digits[hash & 15];
-  return text;
-}
+std::string plan_hash_text(std::uint64_t hash) { return to_hex(hash); }
 
 std::optional<std::uint64_t> parse_plan_hash(std::string_view text) {
   std::uint64_t hash = 0;

@@ -110,7 +110,7 @@ ViewParts parts_without_buckets(const State& state, const View* previous) {
   parts.leftovers = leftovers_of(state);
   parts.changed_at = state.changed_at;
   parts.feature_level = state.feature_level;
-  parts.founding_mark = {state.founding_id, state.feature_level, state.requires_founding_mark};
+  parts.founding_mark = {state.founding_id, state.requires_founding_mark};
   parts.strong = state.strong;
   parts.restore_locks = state.restore_locks;
   for (const auto& [name, conversion] : state.conversions)

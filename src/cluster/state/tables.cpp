@@ -116,12 +116,6 @@ bool TableDefinition::has_stream_or_protection() const {
   return protection != TableProtection() || stream || latest_stream_ms != 0 || stream_pending;
 }
 
-Feature TableDefinition::needed_feature() const {
-  if (std::ranges::any_of(indexes, &KeySchema::is_composite, &TableIndex::key))
-    return Feature::composite_index_keys;
-  return has_stream_or_protection() ? Feature::table_streams : Feature::dynamodb;
-}
-
 const TableIndex* TableDefinition::index(std::string_view index_name) const {
   const auto found = std::ranges::find(indexes, index_name, &TableIndex::name);
   return found == indexes.end() ? nullptr : &*found;
@@ -163,15 +157,6 @@ Status check_table(const TableDefinition& table) {
   const std::string problem = problem_with_table(table);
   if (problem.empty()) return {};
   return Error{ErrorCode::invalid_argument, "table " + table.name + " has " + problem};
-}
-
-Status check_table_level(const TableDefinition& table, std::uint32_t level) {
-  const Feature needed = table.needed_feature();
-  if (needed == Feature::composite_index_keys)
-    return require(level, needed, "A global index with several attributes in a key");
-  if (needed == Feature::table_streams)
-    return require(level, needed, "A table with a stream, encryption or point-in-time recovery");
-  return require(level, needed, "A table");
 }
 
 std::string encode_table(const TableDefinition& table) { return encode_fields(table); }

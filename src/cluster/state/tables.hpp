@@ -1,7 +1,6 @@
 // The definitions of DynamoDB tables, as the metadata keeps them (docs/internals/tables.md).
 #pragma once
 
-#include "base/feature.hpp"
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 
@@ -163,10 +162,8 @@ struct TableDefinition {
   /// Not every shard is known to have logged that a stream began or ended. The log sets it.
   bool stream_pending = false;
 
-  /// Whether it needs Feature::table_streams.
+  /// Whether it has or had a stream, or sets encryption or point-in-time recovery.
   [[nodiscard]] bool has_stream_or_protection() const;
-  /// The feature with the highest level among those that it needs.
-  [[nodiscard]] Feature needed_feature() const;
   /// Null if there is none.
   [[nodiscard]] const TableIndex* index(std::string_view index_name) const;
 
@@ -198,9 +195,6 @@ struct TableSet {
 
 /// Error invalid_argument unless the definition is consistent and within its limits.
 [[nodiscard]] Status check_table(const TableDefinition& table);
-
-/// The error of require() unless a cluster at this feature level may have the definition.
-[[nodiscard]] Status check_table_level(const TableDefinition& table, std::uint32_t level);
 
 /// Format: docs/formats.md, "Table definitions".
 [[nodiscard]] std::string encode_table(const TableDefinition& table);

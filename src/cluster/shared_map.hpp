@@ -1,4 +1,0 @@
-// Keeps the released include path of cluster/state/shared_map.hpp working.
-#pragma once
-
-#include "cluster/state/shared_map.hpp"

@@ -1,4 +1,0 @@
-// Keeps the released include path of cluster/state/view.hpp working.
-#pragma once
-
-#include "cluster/state/view.hpp"

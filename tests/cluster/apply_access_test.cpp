@@ -61,17 +61,6 @@ TEST_CASE("a snapshot holds users, roles and tokens") {
   CHECK(read->access.tokens.at(first_id).epoch == state.epoch);
 }
 
-TEST_CASE("changes of access need feature level 2") {
-  CHECK(check_level(command(role_change("r", reader())), 1).has_error());
-  CHECK(check_level(command(role_change("r", reader())), 2).has_value());
-}
-
-TEST_CASE("a role with the verb route needs feature level 5") {
-  const Command grant = command(role_change("r", Role{{Grant{"", "", Verb::route}}}));
-  CHECK(check_level(grant, 4).has_error());
-  CHECK(check_level(grant, 5).has_value());
-}
-
 TEST_CASE("a role or user that is created again does not bring back earlier access") {
   State state = with_one_token();
   done(state, role_change("r", std::nullopt));
@@ -163,11 +152,9 @@ ChangeAccess key_change(const std::string& key, std::optional<Revocation> revoca
   return change;
 }
 
-TEST_CASE("a revoked key needs feature level 3, and is in the snapshot until it is reinstated") {
+TEST_CASE("a revoked key is in the snapshot until it is reinstated") {
   const std::string key(key_fingerprint_size, 'a');
   const Command revoke = command(key_change(key, Revocation{7}));
-  CHECK(check_level(revoke, 2).has_error());
-  CHECK(check_level(revoke, 3).has_value());
   State state = with_one_token();
   done(state, std::get<ChangeAccess>(must(decode_command(encode_command(revoke))).body));
   unchanged(state, key_change(key, Revocation{8}));

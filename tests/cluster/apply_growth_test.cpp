@@ -118,10 +118,6 @@ TEST_CASE("growth and indexes of strong buckets need feature level 5") {
   State state = with_bucket(1, 4);
   CHECK(refused(state, SetBucket{"b", strong_properties(2)}).code == ErrorCode::invalid_argument);
   CHECK(refused(state, CreateIndex{"b", {"i", {"a"}, "", 7}}).code == ErrorCode::invalid_argument);
-  BucketProperties by_size = strong_properties(1);
-  by_size.shard_mib = 1;
-  for (const BucketProperties& properties : {by_size, strong_properties(128)})
-    CHECK_FALSE(check_level(command(CreateStrong{"c", CreateStep::suspend, 0, properties}), 4));
 }
 
 TEST_CASE("eight indexes may cover one key, and they are dropped with their strong bucket") {

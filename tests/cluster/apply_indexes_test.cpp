@@ -46,7 +46,6 @@ TEST_CASE("indexes are limited, and keep their bucket from becoming a type witho
       refused(state, SetBucket{"b", counters, BucketContent::nothing}).message.contains("indexes"));
   CHECK(refused(state, CreateStrong{"b", CreateStep::suspend, 0, strong})
             .message.contains("indexes"));
-  CHECK_FALSE(check_level(command(create("b", "i", 1)), 3));
 }
 
 }  // namespace

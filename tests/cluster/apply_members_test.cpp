@@ -19,7 +19,6 @@ TEST_CASE("a report on encryption holds until the next report or run of its node
   done(state, Register{node, registration(101, 2)});
   CHECK(!stored());
   CHECK(refused(state, ReportEncryption{node, run, true}).code == ErrorCode::stale_epoch);
-  CHECK(!check_level(command(ReportEncryption{node, run, true}), 6));
 }
 
 TEST_CASE("a founded cluster is at epoch 1, and every founder has a seat") {

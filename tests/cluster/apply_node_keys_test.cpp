@@ -75,10 +75,7 @@ TEST_CASE("a member gets the key that was renewed while it was replaced") {
   }
 }
 
-TEST_CASE("keys enter the log only from feature level 2") {
-  CHECK(check_level(command(join(9, "pod")), 1).has_value());
-  CHECK_FALSE(check_level(command(join_with(9, "a")), 1).has_value());
-  CHECK_FALSE(check_level(command(SetNodeKey{NodeId(1), "a"}), 1).has_value());
+TEST_CASE("the log keeps the key of a join") {
   const Result<Command> read = decode_command(encode_command(command(join_with(9, "a"))));
   CHECK(std::get<Join>(read->body).key == "a");
 }

@@ -88,7 +88,6 @@ TEST_CASE("a layout names each region once, within the limits, and only regions 
                                Layout{{ap, 1}}, Layout{{RegionId{9}, 1}}})
     CHECK(refused(state, SetBucket{"b", stored_in(layout)}).code == ErrorCode::invalid_argument);
   refused(state, SetDefaults{stored_in({{ap, 1}})});
-  CHECK_FALSE(check_level(command(SetDefaults{stored_in({{eu, 3}})}), state.feature_level));
 }
 
 TEST_CASE("only a bucket with scope global has quorums beyond its largest region") {

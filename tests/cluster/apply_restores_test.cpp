@@ -60,9 +60,8 @@ TEST_CASE("the most recent restores are remembered after they end") {
   CHECK(decoded.restores.back().epoch == last);
 }
 
-TEST_CASE("restore locks are bounded, and need feature level 4") {
+TEST_CASE("restore locks are bounded") {
   State state = founded_at(4, 3);
-  CHECK(!check_level(command(BeginRestore{1, "", {"b"}}), 3));
   CHECK(!apply(state, command(BeginRestore{0, "", {"b"}})));
   CHECK(!apply(state, command(BeginRestore{1, "", {""}})));
   for (std::size_t i = 0; i < restore_locks_per_bucket_max; ++i)

@@ -26,7 +26,6 @@ std::pair<unsigned, unsigned> busiest(const StrongBucket& bucket) {
 TEST_CASE("a name is suspended until its strong bucket is active or the creation is cancelled") {
   State state = founded(3);
   const CreateStrong suspend{"b", CreateStep::suspend, 0, strong_properties(4)};
-  CHECK_FALSE(check_level(command(suspend), 1).has_value());
   const Epoch since = done(state, suspend).epoch;
   CHECK(view_of(state).strong("b") != nullptr);
   CHECK(view_of(state).bucket("b").value_max == 0);

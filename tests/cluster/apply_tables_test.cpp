@@ -28,7 +28,6 @@ State with_orders(std::uint32_t level = 5) {
       .ttl = TimeToLive{"until", 3},
       .tags = {{"team", "shop"}}};
   CHECK(refused(state, set(orders)).code == ErrorCode::not_found);
-  CHECK(check_level(command(set(orders)), 4).has_error());
   create_strong_bucket(state, "b", properties);
   done(state, set(orders));
   return state;
@@ -87,7 +86,6 @@ TEST_CASE("a table is removed only after its deletion has begun, which is final"
 
 TEST_CASE("from level 8, the report of a trigger has dead letters, and ends with its table") {
   const RecordTrigger with_letters{{"c", "b/orders2/log", 3, 4, 5}};
-  CHECK(check_level(command(with_letters), 7).has_error());
   for (const std::uint32_t level : {7U, 8U}) {
     State state = with_orders(level);
     done(state, RecordTrigger{{"c", "b/orders/log", 3, 4}});
@@ -138,8 +136,6 @@ TEST_CASE("only a global index has composite keys, of up to four attributes and 
       REQUIRE(decoded.has_value() == (partition <= 4 && sort <= 4));
       if (!decoded) continue;
       CHECK(*decoded == table);
-      CHECK(check_level(command(set(table)), 7).has_value() == simple);
-      CHECK(check_level(command(set(table)), 8).has_value());
       table.key = table.indexes[0].key;
       CHECK(check_table(table).has_value() == simple);
       table.key = composite_key(1, 1);
@@ -169,7 +165,6 @@ SetTable with_stream(const State& state, std::uint64_t id) {
 
 TEST_CASE("a forced recovery ends a stream and begins another, and a snapshot keeps both") {
   State state = with_orders(6);
-  CHECK(check_level(command(with_stream(state, 10)), 5).has_error());
   done(state, with_stream(state, 10));
   const StrongBucket shards = state.strong.at("b");
   done(state, RecoverShards{"b", shards.era, {{0, shards.shards[0].wanted[0]}}});

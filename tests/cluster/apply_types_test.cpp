@@ -86,14 +86,6 @@ TEST_CASE("the defaults have no type") {
   CHECK(mentions(other.error(), "cannot have a type"));
 }
 
-TEST_CASE("a type needs feature level 3") {
-  for (const BucketType type : all_types) {
-    CHECK(check_level(command(set_type(type)), 2).has_error());
-    CHECK(check_level(command(set_type(type)), 3).has_value());
-  }
-  CHECK(check_level(command(set_type(BucketType::value)), 1).has_value());
-}
-
 TEST_CASE("truncating keeps the type and dropping removes it") {
   State state = founded_at(3, 3);
   done(state, set_type(BucketType::counter));

@@ -22,7 +22,7 @@ constexpr NodeId n1{1}, n2{2}, n4{4}, n7{7}, n10{10};
 
 inline Join request(std::uint64_t instance, const std::string& name) {
   Join wish = join(instance, name, {"1"});
-  wish.registration.features.max = 6;
+  wish.registration.features.max = feature_level_max;
   return wish;
 }
 
@@ -32,10 +32,10 @@ struct Fixture {
   explicit Fixture(std::uint32_t nodes, std::uint32_t arcs = 64, std::uint32_t zones = 3,
                    std::uint32_t first_remote = 0) {
     Founding given = founding(nodes, arcs);
-    given.feature_level = 6;
+    given.feature_level = feature_level_base;
     given.autopilot = true;
     for (Founder& founder : given.founders) {
-      founder.member.features.max = 6;
+      founder.member.features.max = feature_level_max;
       founder.seat.zone = std::to_string(to_integer(founder.id) % zones);
       if (first_remote != 0) founder.region = to_integer(founder.id) < first_remote ? "eu" : "us";
     }

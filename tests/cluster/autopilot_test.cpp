@@ -101,10 +101,6 @@ TEST_CASE("the autopilot says why it moves no arcs", "[autopilot]") {
   f.down(n1);
   BucketProperties bucket;
   Reasons expected{"sole_copy"};
-  SECTION("w=1 at feature level 5") {
-    f.state.feature_level = 5;
-    bucket.w = 1;
-  }
   SECTION("r=1 and w=3") {
     bucket.r = 1;
     bucket.w = 3;
@@ -170,7 +166,7 @@ TEST_CASE("a new node relieves nodes whose disks are above the limit", "[autopil
   for (const auto& [node, known] : f.state.members)
     f.space.disks[node] = {1'000'000, 40'000, 850'000};
   Join wish = join(8, "n8", {"0"});
-  wish.registration.features.max = 6;
+  wish.registration.features.max = feature_level_max;
   f.space.disks[done(f.state, wish).node] = {2'000'000, 2'000'000};
   CHECK(f.refusals() == Reasons{"no_space"});  // this plan also moves arcs to an old node
   for (std::uint32_t node = 1; node <= 7; ++node) f.space.disks[NodeId(node)].free = 150'000;

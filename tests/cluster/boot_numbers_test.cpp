@@ -58,11 +58,9 @@ TEST_CASE("a directory that never began the registered boot is denied, whatever 
   done(state, Register{NodeId(1), registration(101, 900), {700, 800, 900}});
 }
 
-TEST_CASE("earlier boots need feature level 2, and a registration without them is as before") {
+TEST_CASE("earlier boots are appended to the encoding of a registration") {
   const Command plain = command(Register{NodeId(1), registration(101, 9)});
   const Command listing = command(Register{NodeId(1), registration(101, 9), {1, 9}});
-  CHECK(check_level(plain, 1));
-  CHECK_FALSE(check_level(listing, 1));
   CHECK(encode_command(listing) == encode_command(plain) + "\x02\x01\x09");
   const Result<Command> read = decode_command(encode_command(listing));
   REQUIRE(read);

@@ -19,7 +19,7 @@ BucketEdit with_five_replicas() {
 }
 
 TEST_CASE("an empty bucket that moves is searched again while its writes are suspended") {
-  const State state = founded_at(4, 5);
+  const State state = serving(5);
   const BucketEdit edit = with_five_replicas();
   EditProgress progress;
   CHECK(next_bucket_step(state, edit, progress)->kind == Kind::search);
@@ -35,12 +35,12 @@ TEST_CASE("an empty bucket that moves is searched again while its writes are sus
 
 TEST_CASE("a bucket does not move while silent nodes may have all copies of a key") {
   const EditProgress progress{KeySearch{.silent = {"n4", "n5"}}};
-  CHECK(next_bucket_step(founded_at(4, 5), with_five_replicas(), progress).error().code ==
+  CHECK(next_bucket_step(serving(5), with_five_replicas(), progress).error().code ==
         ErrorCode::busy);
 }
 
 TEST_CASE("a trial beside a silent node keeps the former generation, as the route does") {
-  BucketTrial trial(founded_at(4, 5), {NodeId(5)});
+  BucketTrial trial(serving(5), {NodeId(5)});
   REQUIRE(trial.configure("b", with_five_replicas().properties).has_value());
   CHECK(bucket(trial.state(), "b").former == 1);
 }
@@ -49,7 +49,7 @@ TEST_CASE("a trial replaces buckets of either kind with either kind") {
   BucketProperties strong;
   strong.conflicts = Conflicts::strong;
   strong.shards = 2;
-  BucketTrial trial(founded_at(4, 3), {});
+  BucketTrial trial(serving(3), {});
   std::uint64_t generation = 1;
   for (const BucketProperties& next : {BucketProperties(), strong, strong, BucketProperties()}) {
     REQUIRE(trial.replace("b", next).has_value());
@@ -63,7 +63,7 @@ TEST_CASE("a trial replaces buckets of either kind with either kind") {
 Command logged(CommandBody body) { return *decode_command(encode_command({std::move(body), {}})); }
 
 TEST_CASE("an edit is rejected if its bucket has changed since it was derived") {
-  State state = founded_at(6, 3);
+  State state = serving(3);
   BucketEdit edit{.name = "b", .basis = bucket_basis(state, "b")};
   SECTION("eventual") { edit.properties.ttl_seconds = 5; }
   SECTION("strong") {
@@ -71,7 +71,6 @@ TEST_CASE("an edit is rejected if its bucket has changed since it was derived") 
     edit.properties.shards = 1;
   }
   const auto command = [&] { return logged(next_bucket_step(state, edit, {})->command); };
-  CHECK(!check_level(command(), 5).has_value());
   BucketProperties limited;
   limited.quota = 1 << 20;
   REQUIRE(cluster::apply(state, logged(SetBucket{"b", limited})).has_value());
@@ -82,7 +81,7 @@ TEST_CASE("an edit is rejected if its bucket has changed since it was derived") 
 }
 
 TEST_CASE("an overwriting edit is rejected only if a property that it keeps has changed") {
-  State state = founded_at(6, 3);
+  State state = serving(3);
   SetBucket own{"b", {}}, rival = own;
   own.properties.ttl_seconds = 5;
   done(state, logged(own).body);
@@ -97,17 +96,16 @@ TEST_CASE("an overwriting edit is rejected only if a property that it keeps has 
 }
 
 TEST_CASE("an edit of the defaults is rejected if they have changed since it was derived") {
-  State state = founded_at(6, 3);
+  State state = serving(3);
   SetDefaults first{state.defaults, defaults_basis(state)}, second = first;
   first.properties.ttl_seconds = 5;
   second.properties.siblings_max = 5;
-  CHECK(!check_level(logged(first), 5).has_value());
   done(state, logged(first).body);
   CHECK(refused(state, logged(second).body).code == ErrorCode::stale_epoch);
 }
 
 TEST_CASE("an edit does not bring back a user that was deleted since it was derived") {
-  State state = founded_at(6, 3);
+  State state = serving(3);
   ChangeAccess edit, removal;
   edit.users["ann"] = User();
   removal.users["ann"] = std::nullopt;

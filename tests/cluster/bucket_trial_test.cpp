@@ -22,7 +22,7 @@ Status replace(BucketTrial& trial, const std::string& name, const BucketProperti
 }
 
 TEST_CASE("a trial meets the limit of layouts") {
-  State state = two_regions();
+  State state = serving_in_two();
   set_regions(state, "b", {{eu, 3}, {us, 3}});
   state.layouts.resize(layouts_max, {{us, 1}});
   BucketTrial trial(state, {});
@@ -31,18 +31,20 @@ TEST_CASE("a trial meets the limit of layouts") {
 }
 
 TEST_CASE("a trial counts the shards that its earlier steps have freed and taken") {
-  State state = founded_in({"eu", "eu", "eu"});
+  State state = serving_in({"eu", "eu", "eu"});
   create_strong(state, "small", sharded(1));
-  create_strong(state, "medium", sharded(32));
-  for (const char* const name : {"a", "b", "c"}) create_strong(state, name, sharded(64));
+  create_strong(state, "medium", sharded(shards_max / 2));
+  // Each node has every shard, and now lacks the room for one more of the largest buckets.
+  for (std::size_t i = 1; i < shard_replicas_max / shards_max; ++i)
+    create_strong(state, "large" + std::to_string(i), sharded(shards_max));
   BucketTrial trial(state, {});
-  CHECK(replace(trial, "a", sharded(1)).has_value());
-  CHECK(replace(trial, "small", sharded(64)).has_value());
-  CHECK(!replace(trial, "a", sharded(64)));
+  CHECK(replace(trial, "large1", sharded(1)).has_value());
+  CHECK(replace(trial, "small", sharded(shards_max)).has_value());
+  CHECK(!replace(trial, "large1", sharded(shards_max)));
 }
 
 TEST_CASE("a strong bucket is dropped only while each shard has a majority") {
-  State state = founded_in({"eu", "eu", "eu"});
+  State state = serving_in({"eu", "eu", "eu"});
   create_strong(state, "s", sharded(2));
   SECTION("active") {}
   SECTION("being dropped") { done(state, DropBucket{"s"}); }
@@ -53,7 +55,7 @@ TEST_CASE("a strong bucket is dropped only while each shard has a majority") {
 }
 
 TEST_CASE("while a write quorum is unreachable, only one bucket can get other quorums") {
-  const State state = founded_in({"eu", "eu", "eu", "eu", "eu"});
+  const State state = serving_in({"eu", "eu", "eu", "eu", "eu"});
   BucketProperties properties;
   properties.r = 1;
   properties.w = 3;

@@ -16,7 +16,7 @@ State founded_with(std::uint64_t id, std::uint32_t level) {
   Founding how = founding(3);
   how.founding_id = id;
   how.feature_level = level;
-  for (Founder& founder : how.founders) founder.member.features.max = 4;
+  for (Founder& founder : how.founders) founder.member.features.max = feature_level_max;
   return *found(how);
 }
 
@@ -34,18 +34,16 @@ TEST_CASE("a cluster founded at level 4 accepts only its own cursors") {
   CHECK(!own.accepts_cursor(old_cursor));
 }
 
-TEST_CASE("an upgraded cluster accepts the cursors that it issued on either side of the upgrade") {
+TEST_CASE("an upgraded cluster accepts the unmarked cursors from before the upgrade") {
   // Release 0.1.0 left no founding id.
   for (const auto& [id, level] : {std::pair(11U, 3U), std::pair(0U, 1U)}) {
     State state = founded_with(id, level);
-    const FoundingMark before = mark_of(state);
-    done(state, SetFeatureLevel{4});
-    const FoundingMark after = mark_of(state);
-    CHECK(before.mark_cursor(old_cursor) == old_cursor);
-    CHECK(after.mark_cursor(old_cursor) != old_cursor);
-    CHECK(after.accepts_cursor(old_cursor));
-    CHECK(before.accepts_cursor(after.mark_cursor(old_cursor)));
-    CHECK(!after.accepts_cursor(mark_of(founded_with(12, 4)).mark_cursor(old_cursor)));
+    done(state, SetFeatureLevel{feature_level_base});
+    const FoundingMark mark = mark_of(state);
+    CHECK(mark.mark_cursor(old_cursor) != old_cursor);
+    CHECK(mark.accepts_cursor(old_cursor));
+    CHECK(mark.accepts_cursor(mark.mark_cursor(old_cursor)));
+    CHECK(!mark.accepts_cursor(mark_of(founded_with(12, 4)).mark_cursor(old_cursor)));
   }
 }
 

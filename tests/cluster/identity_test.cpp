@@ -106,6 +106,10 @@ TEST_CASE("each feature level moves the identity for good to a format that older
   REQUIRE(meta.db->commit_sync(identity_update(system, *next, 8), engine::Durability::disk));
   REQUIRE(begin_run(*meta.db, system, us.cluster, us.node).has_value());
   CHECK(format() == 9);
+  CHECK(becomes_guarded(8, 9));
+  REQUIRE(meta.db->commit_sync(identity_update(system, *next, 9), engine::Durability::disk));
+  REQUIRE(begin_run(*meta.db, system, us.cluster, us.node).has_value());
+  CHECK(format() == 10);
 }
 
 TEST_CASE("the error for an identity of a later release advises the release that last ran") {

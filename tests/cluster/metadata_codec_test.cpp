@@ -241,22 +241,19 @@ TEST_CASE("no bytes behind a good checksum bring the decoder down") {
   }
 }
 
-TEST_CASE("a command that older nodes could not read waits for the cluster's feature level") {
-  constexpr std::size_t level_1_kinds = 24, level_2_kinds = 30, level_3_kinds = 34,
-                        level_4_kinds = 39, level_5_kinds = 52, level_6_kinds = 54;
+TEST_CASE("below the base level, the log takes only the commands that lead to its raise") {
   for (const CommandBody& body : every_command()) {
-    CHECK(check_level(command(body), 1).has_value() == (body.index() < level_1_kinds));
-    CHECK(check_level(command(body), 2).has_value() == (body.index() < level_2_kinds));
-    CHECK(check_level(command(body), 3).has_value() == (body.index() < level_3_kinds));
-    CHECK(check_level(command(body), 4).has_value() == (body.index() < level_4_kinds));
-    CHECK(check_level(command(body), 5).has_value() == (body.index() < level_5_kinds));
-    CHECK(check_level(command(body), 6).has_value() == (body.index() < level_6_kinds));
-    CHECK(check_level(command(body), 7).has_value());
+    const std::string_view kind = name(command(body));
+    CAPTURE(kind);
+    const bool leads_up =
+        kind == "register" || kind == "forget_lost" || kind == "set_feature_level";
+    for (const std::uint32_t level : {feature_level_min, feature_level_base - 1}) {
+      const Status checked = check_level(command(body), level);
+      REQUIRE(checked.has_value() == leads_up);
+      if (!checked) CHECK(checked.error().code == ErrorCode::busy);
+    }
+    CHECK(check_level(command(body), feature_level_base).has_value());
   }
-  const Status refused = check_level(command(SealBoots{}), 0);
-  REQUIRE(refused.has_error());
-  CHECK(refused.error().code == ErrorCode::unsupported);
-  CHECK(refused.error().message.find("ouro cluster feature-level 1") != std::string::npos);
 }
 
 }  // namespace

@@ -18,8 +18,8 @@ constexpr std::uint64_t mib = 1 << 20, total = 4096 * mib;
 
 /// A second node fetches all arcs, one after the other.
 struct Scene {
-  explicit Scene(std::uint32_t arcs) : state(founded(1, arcs)), arc_size(total / arcs) {
-    done(state, join(9, "n9"));
+  explicit Scene(std::uint32_t arcs) : state(serving(1, arcs)), arc_size(total / arcs) {
+    done(state, upgraded(join(9, "n9")));
     done(state, plan(state));
     done(state, StartArcs{state.change->id, in_phase(state, ArcPhase::before)});
     knowledge.sizes[3].assign(arcs, arc_size);
@@ -109,7 +109,7 @@ TEST_CASE("what a restarted receiver had before does not count towards its rate"
 TEST_CASE("the first chunk of an arc counts towards the rate of a node that did not restart") {
   Scene scene(2);
   scene.meter = TransferMeter();
-  scene.meter.sample(scene.now, founded(1, 2), joiner, {});
+  scene.meter.sample(scene.now, serving(1, 2), joiner, {});
   for (int second = 0; second < 9; ++second) scene.tick({{0, 0, 0}});
   scene.run(1, 512 * mib);
   CHECK(scene.error(512 * mib / 10) < 0.1);
@@ -168,23 +168,12 @@ TEST_CASE("progress in another change is ignored") {
   CHECK(scene.left().bytes == total);
 }
 
-TEST_CASE("without progress reports the estimate goes by finished arcs") {
-  Scene many(256), few(2);
-  for (Scene* const scene : {&many, &few}) {
-    scene->run(60, 10 * mib);
-    scene->knowledge.progress.clear();
-    scene->knowledge.unmetered_for = 60s;
-  }
-  CHECK(many.error(10 * mib) < 0.05);
-  CHECK_FALSE(few.left().seconds);
-}
-
 TEST_CASE("the families of an arc count by their sizes") {
-  State state = founded(1, 2);
+  State state = serving(1, 2);
   SetBucket two{"two", state.defaults, BucketContent::nothing};
   two.properties.n = 2;
   done(state, two);
-  done(state, join(9, "n9"));
+  done(state, upgraded(join(9, "n9")));
   done(state, plan(state));
   PlanKnowledge knowledge;
   knowledge.sizes[2].assign(2, 100 * mib);  // family 3 follows, and is empty
@@ -198,9 +187,9 @@ TEST_CASE("the families of an arc count by their sizes") {
 }
 
 TEST_CASE("a receiver that waits for another is expected to be as fast") {
-  State state = founded(1, 4);
-  done(state, join(8, "n8"));
-  done(state, join(9, "n9"));
+  State state = serving(1, 4);
+  done(state, upgraded(join(8, "n8")));
+  done(state, upgraded(join(9, "n9")));
   done(state, plan(state));
   PlanKnowledge knowledge;
   knowledge.sizes[3].assign(4, mib - 1);

@@ -37,8 +37,18 @@ inline State founded_in(const std::vector<std::string>& regions, std::uint32_t a
   return required(found(founding_in(regions, arcs)));
 }
 
+/// The same at the level of serving().
+inline State serving_in(const std::vector<std::string>& regions, std::uint32_t arcs = 8) {
+  Founding made = founding_in(regions, arcs);
+  made.feature_level = feature_level_base;
+  for (Founder& founder : made.founders) founder.member.features.max = feature_level_max;
+  return required(found(made));
+}
+
 /// Nodes 1 to 3 in eu, and 4 to 6 in us.
 inline State two_regions() { return founded_in({"eu", "eu", "eu", "us", "us", "us"}); }
+
+inline State serving_in_two() { return serving_in({"eu", "eu", "eu", "us", "us", "us"}); }
 
 inline BucketProperties stored_in(Layout layout) {
   BucketProperties properties;

@@ -21,9 +21,10 @@ bool warns(const TopologyPlan& plan, const std::string& text) {
 }
 
 TEST_CASE("a region joins without moving data, and the plan names the metadata majority") {
-  State state = founded_in({"eu", "eu", "eu"});
+  State state = serving_in({"eu", "eu", "eu"});
   const std::vector<NodeId> owners = state.table.owners;
-  for (const std::uint64_t instance : {9U, 10U, 11U}) done(state, join_in("us", instance));
+  for (const std::uint64_t instance : {9U, 10U, 11U})
+    done(state, upgraded(join_in("us", instance)));
   const TopologyPlan plan = commit_staged(state);
   CHECK_FALSE(state.change.has_value());
   CHECK(state.table.owners == owners);
@@ -36,8 +37,8 @@ TEST_CASE("a region joins without moving data, and the plan names the metadata m
 }
 
 TEST_CASE("a node of weight 0 in a third region leaves no region with the majority") {
-  State state = two_regions();
-  done(state, join_in("ap", 9, 0));
+  State state = serving_in_two();
+  done(state, upgraded(join_in("ap", 9, 0)));
   const TopologyPlan plan = commit_staged(state);
   CHECK(plan.regions.voters == Voters{{eu, 2}, {us, 2}, {ap, 1}});
   CHECK_FALSE(warns(plan, "metadata majority"));
@@ -54,15 +55,15 @@ TEST_CASE("voters are spread over regions before zones") {
 }
 
 TEST_CASE("the first region keeps the majority when one of its voters is replaced") {
-  State state = two_regions();
-  done(state, StageReplace{NodeId(3), done(state, join_in("eu", 9)).node});
+  State state = serving_in_two();
+  done(state, StageReplace{NodeId(3), done(state, upgraded(join_in("eu", 9))).node});
   PlanKnowledge knowledge;
   knowledge.voters = {NodeId(1), NodeId(2), NodeId(3), NodeId(4), NodeId(5)};
   CHECK(required(plan_change(state, knowledge)).regions.majority == eu);
 }
 
 TEST_CASE("an arc crosses the link once, at the rate of the node that requests it") {
-  const State state = two_regions();
+  const State state = serving_in_two();
   PlanKnowledge knowledge;
   knowledge.sizes[3].assign(8, 1000);
   knowledge.bytes_per_second = 1'000'000;
@@ -85,7 +86,7 @@ TEST_CASE("an arc crosses the link once, at the rate of the node that requests i
 }
 
 TEST_CASE("when the first region leaves, the plan moves its buckets to the next") {
-  State state = two_regions();
+  State state = serving_in_two();
   for (const std::uint32_t node : {1U, 2U, 3U}) done(state, StageLeave{NodeId(node)});
   const TopologyPlan plan = commit_staged(state);
   CHECK(plan.regions.new_first == us);
@@ -96,7 +97,7 @@ TEST_CASE("when the first region leaves, the plan moves its buckets to the next"
 }
 
 TEST_CASE("the plan of a loss names the buckets that are stored only in that region") {
-  State state = two_regions();
+  State state = serving_in_two();
   set_regions(state, "both", {{eu, 3}, {us, 3}});
   set_regions(state, "only", {{us, 3}});
   const PlannedRegions second = required(plan_region_loss(state, "us", {})).regions;
@@ -106,7 +107,7 @@ TEST_CASE("the plan of a loss names the buckets that are stored only in that reg
 }
 
 TEST_CASE("an outage of one region stops local requests only there") {
-  State state = two_regions();
+  State state = serving_in_two();
   set_regions(state, "b", {{eu, 3}, {us, 3}});
   std::map<RegionId, std::size_t> unreadable;
   for (const Outage& outage : outages(state, {NodeId(4), NodeId(5)}))
@@ -115,7 +116,7 @@ TEST_CASE("an outage of one region stops local requests only there") {
 }
 
 TEST_CASE("an oversized quorum is capped for as long as there are regions") {
-  State state = founded_in({"eu", "eu", "us"});
+  State state = serving_in({"eu", "eu", "us"});
   SetBucket set{"b", stored_in({{eu, 3}})};
   set.properties.r = 3;
   done(state, set);

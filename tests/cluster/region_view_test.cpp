@@ -127,12 +127,11 @@ TEST_CASE("a view does not reuse the lists of a region whose owners have changed
   CHECK(regions_of(after, after.replicas(0, family).reads) == Regions{eu, eu, eu, us, us});
 }
 
-TEST_CASE("commands with regions are read as they were written, and need feature level 3") {
+TEST_CASE("commands with regions are read as they were written") {
   BucketProperties properties = stored_in({{us, 2}, {eu, 1}});
   properties.scope = Scope::each;
   properties.home = eu;
   const auto reread = [](CommandBody body) {
-    CHECK(check_level(command(body), 2).has_error());
     return required(decode_command(encode_command(command(std::move(body))))).body;
   };
   CHECK(std::get<SetBucket>(reread(SetBucket{"b", properties})).properties == properties);

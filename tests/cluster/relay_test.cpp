@@ -49,14 +49,13 @@ struct Host {
 };
 
 struct Triangle {
-  explicit Triangle(std::uint32_t level = 3) {
+  Triangle() {
     for (const NodeId id : {n1, n2, n3}) {
       machines[id] = std::make_unique<sim::Machine>(scheduler, network, id, 1);
       sim::SimWorld& world = machines[id]->boot();
       world.start_now({7, id, 1});
       hosts[id] = std::make_unique<Host>(world);
       Host& host = *hosts[id];
-      host.world.set_feature_level(level);
       sim::spawn(scheduler, world.life(), host.world.start(id));
       host.world.loop(0).peers().serve(host.data);
       host.world.control().peers().serve(host.control);
@@ -138,16 +137,6 @@ TEST_CASE("calls return to the direct link when it heals") {
   t.scheduler.run_for(3s);
   CHECK(t.hosts[n1]->world.lasting_routes().empty());
   t.network.isolate(n2);
-  CHECK(t.call(n3, request_of(mirror_kind)));
-}
-
-TEST_CASE("nothing is relayed below feature level 3, until another member relays") {
-  Triangle t(2);
-  t.break_link();
-  CHECK_FALSE(t.peers(n1).reachable(n3));
-  CHECK(fails_with(t.call(n3, request_of(mirror_kind)), ErrorCode::unreachable));
-  t.hosts[n3]->world.set_feature_level(3);
-  t.scheduler.run_for(1s);
   CHECK(t.call(n3, request_of(mirror_kind)));
 }
 

@@ -1,6 +1,7 @@
 // States and commands for tests of the metadata.
 #pragma once
 
+#include "base/feature.hpp"
 #include "cluster/apply/apply.hpp"
 #include "cluster/state/plan_hash.hpp"
 #include "cluster/state/state_check.hpp"
@@ -63,6 +64,11 @@ inline State founded_at(std::uint32_t level, std::uint32_t nodes, std::uint32_t 
   return *std::move(state);
 }
 
+/// A cluster at a level at which nodes serve, as all code but the replay of old logs assumes.
+inline State serving(std::uint32_t nodes, std::uint32_t arcs = 16) {
+  return founded_at(feature_level_base, nodes, arcs);
+}
+
 inline Command command(CommandBody body) { return {std::move(body), {"ann", 5}}; }
 
 /// Applies what must succeed.
@@ -98,6 +104,12 @@ inline void unchanged(State& state, CommandBody body) {
 
 inline Join join(std::uint64_t instance, std::string name, Seat seat = {}) {
   return {registration(instance), std::move(name), std::move(seat)};
+}
+
+/// The same request from this build, which serving() admits.
+inline Join upgraded(Join request) {
+  request.registration.features.max = feature_level_max;
+  return request;
 }
 
 /// The owners that ring::place() would deal afterwards: nearly all arcs move.

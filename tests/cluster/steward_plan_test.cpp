@@ -12,7 +12,7 @@ using namespace testing;
 
 /// `nodes` nodes with 16 arcs, and a committed change in which one more joins.
 State joining(std::uint32_t nodes) {
-  State state = founded(nodes);
+  State state = serving(nodes);
   done(state, Join{registration(500), "new", {}});
   const Result<TopologyPlan> plan = plan_change(state, {});
   REQUIRE(plan.has_value());
@@ -64,7 +64,7 @@ TEST_CASE("arcs that start together lie in both halves of the ring") {
 
 // What moved while the rest cannot could not be taken back without its old owners.
 TEST_CASE("no arc is started while one of them has nobody left to go to") {
-  State state = founded(3);
+  State state = serving(3);
   BucketProperties one;
   one.n = 1;
   done(state, SetBucket{"one", one});
@@ -78,7 +78,7 @@ TEST_CASE("no arc is started while one of them has nobody left to go to") {
 }
 
 TEST_CASE("nothing is started or finished while no change runs") {
-  const State state = founded(3);
+  const State state = serving(3);
   CHECK(arcs_to_start(state, ArcLists(state), 8).empty());
   CHECK(words_needed(state, ArcLists(state)).empty());
   CHECK(arcs_to_finish(state, ArcLists(state), {}).empty());
@@ -114,7 +114,7 @@ TEST_CASE("an arc whose list grows waits for the old owner to know") {
 }
 
 TEST_CASE("a bucket that reads from one replica needs all old owners to know") {
-  State state = founded(3);
+  State state = serving(3);
   BucketProperties quick = state.defaults;
   quick.r = 1;
   done(state, SetBucket{"quick", quick});

@@ -28,25 +28,24 @@ State zones(std::uint32_t nodes) {
   Founding founding = testing::founding(nodes, 64);
   for (std::uint32_t i = 0; i < nodes; ++i)
     founding.founders[i].seat.zone = std::string(1, static_cast<char>('a' + i % 3));
+  founding.feature_level = feature_level_base;
+  for (Founder& founder : founding.founders) founder.member.features.max = feature_level_max;
   return *found(founding);
 }
 
-TEST_CASE("a cluster that may have older members plans as they do") {
+TEST_CASE("a plan spaces each node's replicas evenly") {
   State state = zones(3);
-  done(state, join(9, "n9"));
+  done(state, upgraded(join(9, "n9")));
   ring::PlanRequest request{.owners = state.table.owners,
                             .members = ring_members(seats_after(state), {}),
                             .today = ring_members(state.table.seats, {})};
-  for (const std::uint32_t level : {6U, 7U}) {
-    state.feature_level = level;
-    request.even_spacing = level == 7;
-    CHECK(planned(state).target == ring::make_plan(request)->owners);
-  }
+  request.even_spacing = true;
+  CHECK(planned(state).target == ring::make_plan(request)->owners);
 }
 
 TEST_CASE("a plan can be committed, and does what it says") {
-  State state = founded(4, 64);
-  done(state, join(9, "n9"));
+  State state = serving(4, 64);
+  done(state, upgraded(join(9, "n9")));
   done(state, StageLeave{NodeId(2)});
   const TopologyPlan plan = planned(state);
   CHECK(plan.warnings.empty());
@@ -68,7 +67,7 @@ TEST_CASE("a plan can be committed, and does what it says") {
 
 TEST_CASE("bytes of links and nodes add up to those of the arcs") {
   State state = zones(6);
-  done(state, join(9, "n9", {"a", 1}));
+  done(state, upgraded(join(9, "n9", {"a", 1})));
   PlanKnowledge knowledge;
   for (std::uint64_t arc = 0; arc < 64; ++arc) knowledge.sizes[3].push_back(1000 + arc);
   const TopologyPlan plan = planned(state, knowledge);
@@ -95,8 +94,8 @@ TEST_CASE("bytes of links and nodes add up to those of the arcs") {
 }
 
 TEST_CASE("a replacement takes exactly what the other had") {
-  State state = founded(4, 64);
-  done(state, join(9, "n9"));
+  State state = serving(4, 64);
+  done(state, upgraded(join(9, "n9")));
   done(state, StageReplace{NodeId(2), NodeId(5)});
   const TopologyPlan plan = planned(state);
   for (ring::Arc arc = 0; arc < 64; ++arc) {
@@ -107,7 +106,7 @@ TEST_CASE("a replacement takes exactly what the other had") {
 
 TEST_CASE("receivers read from their own zone, and from nobody who is away, where they can") {
   State state = zones(6);
-  done(state, join(9, "n9", {"a", 1}));
+  done(state, upgraded(join(9, "n9", {"a", 1})));
   done(state, StageLeave{NodeId(1)});
   const TopologyPlan plan = planned(state);
   const PlanKnowledge knowledge{{}, {NodeId(4)}};
@@ -121,8 +120,8 @@ TEST_CASE("receivers read from their own zone, and from nobody who is away, wher
 }
 
 TEST_CASE("a plan says which quorums survive") {
-  State state = founded(3);
-  done(state, join(9, "n9"));
+  State state = serving(3);
+  done(state, upgraded(join(9, "n9")));
   const TopologyPlan plan = planned(state);
   REQUIRE(plan.quorums.size() == 1);
   CHECK(plan.quorums[0].writes_before == 1);
@@ -136,8 +135,8 @@ TEST_CASE("a plan says which quorums survive") {
 }
 
 TEST_CASE("one node that is away holds up a change where a bucket is read from one replica") {
-  State state = founded(4);
-  done(state, join(9, "n9"));
+  State state = serving(4);
+  done(state, upgraded(join(9, "n9")));
   const PlanKnowledge one_away{{}, {NodeId(3)}};
   CHECK_FALSE(warns(planned(state, one_away), "arcs cannot move"));
   BucketProperties quick;
@@ -150,21 +149,21 @@ TEST_CASE("one node that is away holds up a change where a bucket is read from o
 }
 
 TEST_CASE("a plan says when there are too few arcs to share them out evenly") {
-  State even = founded(3, 256);
-  done(even, join(9, "n9"));
+  State even = serving(3, 256);
+  done(even, upgraded(join(9, "n9")));
   CHECK(planned(even).binding == ring::Binding::none);
-  State coarse = founded(8, 64);
-  done(coarse, join(9, "n9"));
+  State coarse = serving(8, 64);
+  done(coarse, upgraded(join(9, "n9")));
   CHECK(planned(coarse).binding == ring::Binding::coarse);
 }
 
 TEST_CASE("a plan warns of short lists, of one zone for all, and of nodes that are away") {
-  State state = founded(3);
+  State state = serving(3);
   done(state, StageLeave{NodeId(3)});
   CHECK(warns(planned(state), "a replica count of only 2"));
   done(state, Unstage{NodeId(3)});
 
-  done(state, join(9, "n9"));
+  done(state, upgraded(join(9, "n9")));
   CHECK(warns(planned(state, PlanKnowledge{{}, {NodeId(4)}}), "is staged to join"));
   CHECK(warns(planned(state, PlanKnowledge{{}, {NodeId(1)}}), "n1 (node 1) is unreachable"));
   CHECK_FALSE(warns(planned(state), "zone"));
@@ -177,17 +176,17 @@ TEST_CASE("a plan warns of short lists, of one zone for all, and of nodes that a
 }
 
 TEST_CASE("there is no plan while a change runs, without wishes, or with a node given up") {
-  State state = founded(4);
+  State state = serving(4);
   CHECK(plan_change(state, {}).error().code == ErrorCode::invalid_argument);
-  done(state, join(9, "n9"));
+  done(state, upgraded(join(9, "n9")));
   done(state, ForgetLost{{NodeId(1)}, false});
   CHECK(plan_change(state, {}).error().code == ErrorCode::denied);
   done(state, StageReplace{NodeId(1), NodeId(5)});
   done(state, commit_of(planned(state)));
   CHECK(plan_change(state, {}).error().code == ErrorCode::busy);
 
-  State small = founded(2, 2);
-  done(small, join(9, "n9"));
+  State small = serving(2, 2);
+  done(small, upgraded(join(9, "n9")));
   CHECK(plan_change(small, {}).error().code == ErrorCode::invalid_argument);
 }
 
@@ -200,8 +199,8 @@ TEST_CASE("a plan's name is sixteen digits, and read back") {
 }
 
 TEST_CASE("the view of a state has its lists, phases, buckets and all its members") {
-  State state = founded(4);
-  done(state, join(9, "n9", {"z", 2}));
+  State state = serving(4);
+  done(state, upgraded(join(9, "n9", {"z", 2})));
   BucketProperties two;
   two.n = 2;
   done(state, SetBucket{"two", two});
@@ -224,8 +223,8 @@ TEST_CASE("the view of a state has its lists, phases, buckets and all its member
 }
 
 TEST_CASE("a plan's time goes by the slowest node's own limit, and counts keys") {
-  State state = founded(1, 16);
-  done(state, join(9, "n9"));
+  State state = serving(1, 16);
+  done(state, upgraded(join(9, "n9")));
   PlanKnowledge knowledge;
   knowledge.sizes[3].assign(16, 1 << 20);
   knowledge.bytes_per_second = 32 << 20;
@@ -240,8 +239,8 @@ TEST_CASE("a plan's time goes by the slowest node's own limit, and counts keys")
 }
 
 TEST_CASE("a plan's time counts only loops that have an arc, and the keys that they can merge") {
-  State state = founded(1, 2);
-  done(state, join(9, "n9"));
+  State state = serving(1, 2);
+  done(state, upgraded(join(9, "n9")));
   PlanKnowledge knowledge;
   knowledge.sizes[3].assign(2, 100 << 20);
   knowledge.rates[NodeId(1)] = knowledge.rates[NodeId(2)] = {40 << 20, 40 << 20, 4};

@@ -13,7 +13,7 @@ namespace {
 using namespace testing;
 
 TEST_CASE("with one of three nodes down everything goes on") {
-  const State state = founded(3);
+  const State state = serving(3);
   const std::vector<Outage> outage = outages(state, {NodeId(2)});
   REQUIRE(outage.size() == 1);
   CHECK(outage[0].n == 3);
@@ -24,7 +24,7 @@ TEST_CASE("with one of three nodes down everything goes on") {
 }
 
 TEST_CASE("with two of three nodes down nothing has a quorum, and all data a copy") {
-  const State state = founded(3);
+  const State state = serving(3);
   const Outage outage = outages(state, {NodeId(1), NodeId(2)}).at(0);
   CHECK(outage.no_reads.size() == 16);
   CHECK(outage.no_writes.size() == 16);
@@ -33,7 +33,7 @@ TEST_CASE("with two of three nodes down nothing has a quorum, and all data a cop
 }
 
 TEST_CASE("an outage is told for each N, by the bucket that needs most") {
-  State state = founded(5);
+  State state = serving(5);
   BucketProperties careful;
   careful.n = 5;
   careful.r = 2;
@@ -49,8 +49,8 @@ TEST_CASE("an outage is told for each N, by the bucket that needs most") {
 }
 
 TEST_CASE("while an arc moves a write needs both of its lists") {
-  State state = founded(3);
-  done(state, join(9, "n9"));
+  State state = serving(3);
+  done(state, upgraded(join(9, "n9")));
   done(state, plan(state));
   const ring::Arc arc = ArcLists(state).changing().at(0);
   const NodeId gone = ArcLists(state).outgoing(arc, 3).at(0);
@@ -65,7 +65,7 @@ TEST_CASE("while an arc moves a write needs both of its lists") {
 }
 
 TEST_CASE("a plan for nodes that do not exist yet leaves the cluster alone") {
-  const State state = founded(3, 64);
+  const State state = serving(3, 64);
   const Result<State> imagined = imagine(state, {{"b", 1}, {"b", 2}}, {NodeId(1)});
   REQUIRE(imagined.has_value());
   CHECK(member_named(*imagined, "new1"));
@@ -78,8 +78,8 @@ TEST_CASE("a plan for nodes that do not exist yet leaves the cluster alone") {
 }
 
 TEST_CASE("what a change has still to copy gets less until it is nothing") {
-  State state = founded(3, 64);
-  done(state, join(9, "n9"));
+  State state = serving(3, 64);
+  done(state, upgraded(join(9, "n9")));
   PlanKnowledge knowledge;
   knowledge.sizes[3].assign(64, 1000);
   knowledge.bytes_per_second = 1000;

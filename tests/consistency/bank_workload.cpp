@@ -68,9 +68,7 @@ class BankWorkload final : public Workload {
 
   static std::string account(std::uint64_t number) { return "account/" + std::to_string(number); }
 
-  bool has_stamps() {
-    return client_.facts().created_with_watch && client_.facts().reaches_level_4;
-  }
+  bool has_stamps() { return client_.facts().created_with_watch; }
 
   void audit(const Values& balances, const std::string& reader) {
     std::int64_t excess = 0;

@@ -3,20 +3,11 @@
 
 #include "runtime/clock.hpp"
 
-#include <cstdint>
 #include <functional>
 
 namespace ouro::consistency {
 
-enum class FeatureLevel : std::uint8_t {
-  two,
-  rising,  ///< Each node is at level 2 or 3.
-  three,
-};
-
 struct ClusterFacts {
-  FeatureLevel level = FeatureLevel::three;
-  bool reaches_level_4 = true;  ///< From the start; otherwise never.
   bool created_with_watch = true;
   /// A disk has been full, which deletes the values of events.
   bool disks_were_full = false;

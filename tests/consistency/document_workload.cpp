@@ -27,7 +27,6 @@ class DocumentWorkload final : public Workload {
   }
 
   Task<bool> step(unsigned) override {
-    if (!client_.facts().reaches_level_4) return try_below_level_4();
     const std::uint64_t choice = client_.random().below(12);
     if (choice < 3) return transfer();
     if (choice < 5) return toggle_lock();
@@ -78,21 +77,6 @@ class DocumentWorkload final : public Workload {
   Task<bool> run(Json body) {
     const RestResponse response = co_await client_.send_idempotent(client_.transaction(body));
     co_return client_.has_status(response, {200});
-  }
-
-  Task<bool> try_below_level_4() {
-    Json body;
-    body["compare"][0] = {{"key", some_document()}, {"field", "lock"}, {"exists", true}};
-    const std::vector<RestRequest> requests{
-        client_.transaction(body), client_.request("PATCH", "kv", "/doc/0", R"({"lock":null})"),
-        client_.request("POST", "kv", "/doc/0?add=1&field=money.balance"),
-        client_.request("GET", "kv", "?reverse=1")};
-    RestRequest request = requests.at(client_.random().below(requests.size()));
-    const RestResponse response = co_await client_.send(std::move(request));
-    if (response.outcome != Outcome::applied) co_return false;
-    client_.expect(response.status == 400 && response.body.contains("level 4"),
-                   "documents need feature level 4", response.body);
-    co_return true;
   }
 
   Task<bool> transfer() {

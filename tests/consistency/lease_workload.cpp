@@ -55,7 +55,6 @@ class LeaseWorkload final : public Workload {
     bool revoking = false;
     bool claimed = false;             // its further key may have been created again
     std::optional<Duration> ended{};  // when a client first saw a sign of it
-    bool deleted = false;             // a revocation has returned at level 2
 
     std::string prefix() const { return "owned/" + id + "/"; }
     std::string key(std::size_t index) const { return prefix() + std::to_string(index); }
@@ -65,15 +64,11 @@ class LeaseWorkload final : public Workload {
   /// What a request that is sent now may rely on.
   struct Expectation {
     bool gone = false;
-    bool one_event = false;
   };
 
   Duration now() const { return client_.transport().elapsed(); }
 
-  Expectation expectation(const Lease& lease) const {
-    const bool one_event = client_.at_level_3();
-    return {lease.deleted || (one_event && lease.ended), one_event};
-  }
+  static Expectation expectation(const Lease& lease) { return {lease.ended.has_value()}; }
 
   RestRequest poll_request(const std::string& since) const {
     return client_.request("GET", "watch",
@@ -108,9 +103,8 @@ class LeaseWorkload final : public Workload {
   /// For a reader that sees all keys at one moment.
   void note_all_keys(Lease& lease, Expectation expected, std::size_t found,
                      const std::string& reader) {
-    if (expected.one_event)
-      client_.expect(found == 0 || found == key_count, "the keys of a lease go together",
-                     "a " + reader + " shows " + std::to_string(found) + " of " + lease.id);
+    client_.expect(found == 0 || found == key_count, "the keys of a lease go together",
+                   "a " + reader + " shows " + std::to_string(found) + " of " + lease.id);
     note_keys(lease, expected, found, key_count, reader);
   }
 
@@ -158,7 +152,6 @@ class LeaseWorkload final : public Workload {
         co_await client_.send(client_.request("DELETE", "leases", "/" + lease.id));
     if (!client_.has_status(response, {204, 404})) co_return;
     note_end(lease);
-    lease.deleted = response.status == 204 && client_.facts().level == FeatureLevel::two;
     co_await look(lease);
   }
 
@@ -177,7 +170,7 @@ class LeaseWorkload final : public Workload {
     const std::uint64_t choice = client_.random().below(6);
     if (choice == 0 && !lease.claimed) return create(lease);
     if (choice <= 1) return get(lease);
-    if (choice <= 3) return read_in_transaction(lease, choice == 3 && client_.at_level_3());
+    if (choice <= 3) return read_in_transaction(lease, choice == 3);
     return choice == 4 ? read_page(lease) : read_snapshot(lease);
   }
 

@@ -127,8 +127,6 @@ class LockWorkload final : public Workload {
     const RestResponse revoked =
         co_await client_.send(client_.request("DELETE", "leases", "/" + session.lease));
     if (!client_.has_status(revoked, {204, 404}) || revoked.status == 404) co_return;
-    // Shard 0 may already leave the rows for later, while the key's shard still shows them.
-    if (client_.facts().level == FeatureLevel::rising) co_return;
     const RestResponse key =
         co_await client_.send(client_.request("GET", "kv", "/leased/" + session.lease));
     client_.has_status(key, {404});

@@ -16,7 +16,6 @@ class RangeWorkload final : public Workload {
   explicit RangeWorkload(RestClient& client) : client_(client) {}
 
   Task<bool> step(unsigned) override {
-    if (!client_.at_level_3()) return try_below_level_3();
     const std::uint64_t choice = client_.random().below(10);
     if (choice < 3) return take_seat_by_count();
     if (choice < 5) return take_seat_by_etag();
@@ -92,16 +91,6 @@ class RangeWorkload final : public Workload {
     });
     client_.expect(missing == inserted.end(), "a range omits no key",
                    missing == inserted.end() ? "" : *missing);
-  }
-
-  Task<bool> try_below_level_3() {
-    Json body;
-    body["then"][0] = range_op("get", "seat");
-    const RestResponse response = co_await client_.send(client_.transaction(body));
-    if (!client_.has_status(response, {200, 400})) co_return false;
-    if (client_.facts().level == FeatureLevel::two)
-      client_.expect(response.status == 400, "a range needs feature level 3", response.body);
-    co_return true;
   }
 
   Task<bool> take_seat_by_count() {

@@ -92,7 +92,7 @@ class ResidentWorkload final : public Workload {
     if (scan.query.empty()) {
       scan.query = "?prefix=resident/&limit=7";
       if (client_.random().one_in(2)) scan.query += "&snapshot=1";
-      if (client_.facts().reaches_level_4 && client_.random().one_in(3)) scan.query += "&reverse=1";
+      if (client_.random().one_in(3)) scan.query += "&reverse=1";
     }
     const RestResponse response =
         co_await client_.send(client_.request("GET", "kv", scan.query + scan.cursor));

@@ -29,7 +29,6 @@ class RestClient {
   const std::string& bucket() const { return bucket_; }
   Random& random() { return random_; }
   ClusterFacts& facts() { return facts_; }
-  bool at_level_3() const { return facts_.level == FeatureLevel::three; }
   /// Never returns 0, or the same number twice.
   std::uint64_t unique() { return ++unique_; }
 

@@ -42,7 +42,7 @@ class TtlWorkload final : public Workload {
     Key& key = keys_[keys_.size() - 1 - random.below(std::min<std::size_t>(keys_.size(), 24))];
     const std::uint64_t choice = random.below(8);
     if (choice < 2) return list(key, choice == 0);
-    if (choice < 4 && client_.at_level_3()) return choice == 2 ? put_and_keep(key) : add(key);
+    if (choice < 4) return choice == 2 ? put_and_keep(key) : add(key);
     return get(key);
   }
 
@@ -71,7 +71,6 @@ class TtlWorkload final : public Workload {
   struct Key {
     std::string name;
     Duration earliest{}, latest{};  // of its expiry
-    bool counts_downtime = false;   // it was created at level 3
     bool by_right_clocks = false;   // a wrong clock may lengthen a TTL that starts meanwhile
     bool gone = false;
   };
@@ -84,25 +83,14 @@ class TtlWorkload final : public Workload {
 
   Duration now() const { return client_.transport().elapsed(); }
   Sent sending(const Key& key) const { return {now(), key.gone}; }
-  bool is_punctual(const Key& key) const {
-    return key.counts_downtime && client_.facts().clocks_were_right();
-  }
   static std::string describe(const Key& key) {
     return key.name + " expires at " + std::to_string(key.earliest / 1ms) + " to " +
            std::to_string(key.latest / 1ms) + " ms";
   }
 
-  /// True if the response has one of the statuses.
-  bool is_answer(const RestResponse& response, std::initializer_list<unsigned> statuses) {
-    if (response.body.contains("expiry_unconfirmed"))
-      client_.expect(response.status != 503 || client_.facts().level != FeatureLevel::two,
-                     "an expiry is unconfirmed only at level 3", response.body);
-    return client_.has_status(response, statuses);
-  }
-
   void note(Key& key, Sent sent, bool exists) {
     if (sent.gone) client_.expect(!exists, "an expiry is final", describe(key));
-    if (is_punctual(key) && sent.at > key.latest + tolerance)
+    if (client_.facts().clocks_were_right() && sent.at > key.latest + tolerance)
       client_.expect(!exists, "no key is served after its expiry", describe(key));
     if (now() < key.earliest - tolerance)
       client_.expect(exists, "no key expires early", describe(key));
@@ -112,7 +100,7 @@ class TtlWorkload final : public Workload {
   /// A node adds the time that was left at the read to its clock at the response.
   void note_expires(Key& key, Sent sent, const std::string& text) {
     client_.expect(!text.empty(), "a key keeps its expiry", describe(key));
-    if (text.empty() || !is_punctual(key)) return;
+    if (text.empty() || !client_.facts().clocks_were_right()) return;
     const Duration latest =
         since_1970(text) - std::chrono::microseconds(client_.facts().wall_origin);
     const Duration earliest = latest - (now() - sent.at);
@@ -125,13 +113,13 @@ class TtlWorkload final : public Workload {
   Task<bool> create() {
     const std::string name = "expiring/" + std::to_string(client_.unique()) + ".";
     const std::uint64_t seconds = 1 + client_.random().below(client_.random().one_in(3) ? 20 : 5);
-    Key key{name, now() + 1s * seconds, {}, client_.at_level_3()};
-    const bool adds = client_.at_level_3() && client_.random().one_in(2);
+    Key key{name, now() + 1s * seconds};
+    const bool adds = client_.random().one_in(2);
     RestRequest request = adds ? client_.request("POST", "kv", "/" + name + "?add=1")
                                : client_.request("PUT", "kv", "/" + name, "1");
     request.fields.emplace_back("Ouro-TTL", std::to_string(seconds));
     const RestResponse response = co_await client_.send(std::move(request));
-    if (!is_answer(response, {200, 201})) co_return false;
+    if (!client_.has_status(response, {200, 201})) co_return false;
     key.latest = now() + 1s * seconds;
     key.by_right_clocks = client_.facts().clocks_were_right();
     keys_.push_back(std::move(key));
@@ -142,7 +130,7 @@ class TtlWorkload final : public Workload {
     const Sent sent = sending(key);
     const RestResponse response =
         co_await client_.send(client_.request("GET", "kv", "/" + key.name));
-    if (!is_answer(response, {200, 404})) co_return false;
+    if (!client_.has_status(response, {200, 404})) co_return false;
     note(key, sent, response.status == 200);
     if (response.status == 200) note_expires(key, sent, response.expires);
     co_return true;
@@ -152,7 +140,7 @@ class TtlWorkload final : public Workload {
     const Sent sent = sending(key);
     const std::string query = (snapshot ? "?snapshot=1&prefix=" : "?prefix=") + key.name;
     const RestResponse response = co_await client_.send(client_.request("GET", "kv", query));
-    if (!is_answer(response, {200, 410}) || response.status == 410) co_return false;
+    if (!client_.has_status(response, {200, 410}) || response.status == 410) co_return false;
     note(key, sent, !Json::parse(response.body).at("items").empty());
     co_return true;
   }
@@ -162,7 +150,7 @@ class TtlWorkload final : public Workload {
     RestRequest request = client_.request("PUT", "kv", "/" + key.name, "1");
     request.fields = {{"Ouro-TTL", "keep"}, {"If-Match", "*"}};
     const RestResponse response = co_await client_.send(std::move(request));
-    if (!is_answer(response, {204, 412})) co_return false;
+    if (!client_.has_status(response, {204, 412})) co_return false;
     note(key, sent, response.status == 204);
     co_return true;
   }
@@ -175,7 +163,7 @@ class TtlWorkload final : public Workload {
     body["then"][0] = {{"op", "add"}, {"key", key.name}, {"by", 1}, {"ttl", 3000}};
     body["then"][1] = {{"op", "add"}, {"key", "adds/" + key.name}, {"by", 1}};
     const RestResponse response = co_await client_.send(client_.transaction(body));
-    if (!is_answer(response, {200})) co_return false;
+    if (!client_.has_status(response, {200})) co_return false;
     note(key, sent, Json::parse(response.body).at("succeeded").get<bool>());
     co_return true;
   }

@@ -18,7 +18,7 @@ class WatchWorkload final : public Workload {
 
   Task<void> prepare() override {
     if (!client_.facts().created_with_watch) co_return;
-    has_all_values_ = client_.at_level_3();
+    has_all_values_ = true;
     const RestResponse response = co_await client_.send_until_answered(poll_request("now"));
     if (client_.has_status(response, {200}))
       first_cursor_ = Json::parse(response.body).at("cursor").get<std::string>();
@@ -109,13 +109,12 @@ class WatchWorkload final : public Workload {
   }
 
   Task<bool> begin(Watcher& watcher, bool values) {
-    const bool at_level_3 = client_.at_level_3();
     const RestResponse response =
         co_await client_.send(client_.request("GET", "kv", "?snapshot=1&prefix=watched/"));
     if (!client_.has_status(response, {200, 410}) || response.status == 410) co_return false;
     const Json page = Json::parse(response.body);
     if (!page.contains("since")) co_return true;
-    watcher = {page.at("since"), values && at_level_3, response.interval.returned};
+    watcher = {page.at("since"), values, response.interval.returned};
     for (const Json& item : page.at("items")) {
       const std::string key = item.at("key");
       watcher.present.insert(key);

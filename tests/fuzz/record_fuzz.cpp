@@ -57,7 +57,7 @@ void check_record(const std::string& record) {
   }
   const std::string bytes = bytes_of_record(*object);
   std::string stored;
-  for (const SharedBytes& piece : stored_record(*object, {}, true)) stored += piece.view();
+  for (const SharedBytes& piece : stored_record(*object, {})) stored += piece.view();
   check(bytes_of_record(*decode_record(SharedBytes(std::move(stored)))) == bytes);
   check(outline_record(record)->digest == digest(*object));
   const Result<Object> again = decode_record(SharedBytes(std::string(bytes)));

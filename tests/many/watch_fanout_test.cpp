@@ -440,17 +440,4 @@ TEST_CASE("busy keys with large values do not starve the other keys of a long po
   CHECK(first == std::set<std::string>{"busy", "listed first", "quiet"});
 }
 
-TEST_CASE("below feature level 3 only watches with values are rejected", "[values]") {
-  SimClusterOptions options;
-  options.founded_at_level_1 = true;
-  Watched watched(1, options);
-  const auto plain = watched.watch(n1), with_values = watched.watch(n1, {.values = true});
-  watched.run_for(1s);
-  watched.put("key");
-  watched.run_for(1s);
-  CHECK(plain->keys() == std::vector<std::string>{"key"});
-  REQUIRE(with_values->failure);
-  CHECK(with_values->failure->code == kv::FailureCode::invalid_argument);
-}
-
 }  // namespace ouro::node::watch_fanout_test

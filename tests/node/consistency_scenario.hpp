@@ -26,12 +26,11 @@ struct Scenario {
   bool changing = false;
   bool has_outage = false;
   std::optional<StrongPhase> phase;
-  bool begins_at_level_2 = false;
-  bool raises_level = false;
+  bool raises_level = false;  ///< To the highest, in a cluster that was upgraded.
   bool begins_with_watch = true;
   bool clock_faults = true;
   bool begins_steady = false;  ///< The nodes have run long enough to trust their clocks.
-  unsigned doublings = 0;      ///< A run that begins at level 2 first rises to level 5 for them.
+  unsigned doublings = 0;
 
   bool runs(const char* workload) const {
     return std::ranges::find(work.workloads, workload) != work.workloads.end();
@@ -52,9 +51,6 @@ inline std::optional<StrongPhase> draw_phase(const Scenario& scenario, Random& r
 
 inline unsigned draw_doublings(const Scenario& scenario, Random& random) {
   constexpr unsigned grown_shards_max = 16;
-  // Below level 4, the documents workload checks that its requests are rejected.
-  if (scenario.begins_at_level_2 && (!scenario.raises_level || scenario.runs("documents")))
-    return 0;
   auto doublings = static_cast<unsigned>(random.below(4));
   while (doublings > 0 && scenario.work.shards << doublings > grown_shards_max) --doublings;
   return doublings;
@@ -77,30 +73,24 @@ inline Scenario draw_scenario(std::uint64_t seed, Random& shape, Scenario scenar
   while (scenario.changing && work.workloads.size() > 5)
     work.workloads.erase(work.workloads.begin() +
                          static_cast<std::ptrdiff_t>(random.below(work.workloads.size())));
-  const bool has_indexes = scenario.runs("indexes") || scenario.runs("unique") ||
-                           scenario.runs("jobs") || scenario.runs("pages");
   // The pages of fewer shards have no outlines.
   if (scenario.runs("pages") && !scenario.changing) work.shards = std::max(work.shards, 8U);
-  scenario.begins_at_level_2 = random.one_in(5) && !has_indexes && !work.has_tables();
+  scenario.cluster.founded_at_level_1 = random.one_in(5);
   if (!scenario.changing && !scenario.has_outage) {
     scenario.phase = draw_phase(scenario, random);
-    scenario.raises_level = scenario.begins_at_level_2 && !random.one_in(3);
-    const bool reaches_level_3 = !scenario.begins_at_level_2 || scenario.raises_level;
-    scenario.begins_with_watch = !(reaches_level_3 && scenario.runs("watch") && random.one_in(3));
+    scenario.raises_level = scenario.cluster.founded_at_level_1;
+    scenario.begins_with_watch = !(scenario.runs("watch") && random.one_in(3));
   }
   if (scenario.runs("ttl")) {
-    // A shard takes the wall clock on trust when it first sees level 3.
-    scenario.clock_faults = !scenario.raises_level && random.one_in(2);
+    scenario.clock_faults = random.one_in(2);
     scenario.begins_steady = random.one_in(5);
   }
   scenario.doublings = draw_doublings(scenario, random);
   if (scenario.doublings > 0 && random.one_in(3) && !work.has_tables())
     work.workloads.emplace_back("residents");
   // Rarely, because such a run takes several times as long.
-  if (scenario.doublings == 0 && !scenario.phase && !scenario.begins_at_level_2 &&
-      random.one_in(16))
+  if (scenario.doublings == 0 && !scenario.phase && random.one_in(16))
     work.shards = 16U << random.below(3);
-  scenario.cluster.founded_at_level_1 = scenario.begins_at_level_2;
   if (scenario.phase == StrongPhase::full_disks)
     scenario.cluster.configure = configure_for_full_disks;
   return scenario;

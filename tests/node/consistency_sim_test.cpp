@@ -30,7 +30,6 @@ namespace {
 
 using namespace std::chrono_literals;
 using consistency::Campaign;
-using consistency::FeatureLevel;
 using consistency::StepCount;
 
 enum class Topology : bool { fixed, changing };
@@ -80,13 +79,8 @@ Task<void> raise_level(SimCluster& cluster, std::uint32_t level) {
 /// What an administrator changes while the faults go on.
 Task<bool> reconfigure(SimCluster& cluster, Campaign& campaign, const Scenario& scenario) {
   co_await sleep_until(cluster.clock(), cluster.clock().now() + 1ms * (scenario.work.seed % 8000));
-  if (scenario.raises_level) {
-    campaign.facts().level = FeatureLevel::rising;
-    co_await raise_level(cluster, 3);
-    campaign.facts().level = FeatureLevel::three;
-  }
+  if (scenario.raises_level) co_await raise_level(cluster, feature_level_max);
   if (!scenario.begins_with_watch) co_await campaign.turn_watch_on();
-  if (scenario.raises_level && scenario.doublings > 0) co_await raise_level(cluster, 5);
   co_await campaign.grow(scenario.doublings, 10s);
   co_return true;
 }
@@ -142,11 +136,6 @@ class Simulation {
     facts.created_with_watch = scenario_.begins_with_watch;
     facts.wall_origin = cluster_.clock().wall() - transport_.elapsed() / 1us;
     facts.clocks_were_right = [this] { return !clock_faults_ || clock_faults_->log().empty(); };
-    if (scenario_.begins_at_level_2) {
-      facts.level = FeatureLevel::two;
-      facts.reaches_level_4 = false;
-      transport_.complete(raise_level(cluster_, 2));
-    }
     if (scenario_.begins_steady) cluster_.scheduler().run_for(130s);
     transport_.complete(campaign_.prepare());
     // After a lost node, only the bucket of the campaign is recovered.
@@ -197,9 +186,7 @@ class Simulation {
     campaign_.facts().disks_were_full = phase == StrongPhase::full_disks;
     bool lasts = true;
     const auto load = transport_.start(campaign_.run_while([&lasts] { return lasts; }));
-    const bool at_level_3 = campaign_.facts().level == FeatureLevel::three;
-    const StrongPhaseParts parts{cluster_,    log_,       work.bucket,
-                                 work.shards, at_level_3, shape_.next()};
+    const StrongPhaseParts parts{cluster_, log_, work.bucket, work.shards, shape_.next()};
     std::ranges::copy(run_strong_phase(phase, parts), std::back_inserter(faults_));
     lasts = false;
     check(cluster_.wait(5min, [&load] { return load->has_value(); }));
@@ -215,8 +202,8 @@ class Simulation {
                            std::to_string(scenario_.cluster.loops) + " loops, " +
                            std::to_string(scenario_.work.shards) + " shards, " +
                            std::to_string(scenario_.doublings) + " doublings" +
-                           (scenario_.begins_at_level_2 ? ", level 2" : "") +
-                           (scenario_.raises_level ? " and then 3" : ""));
+                           (scenario_.cluster.founded_at_level_1 ? ", upgraded" : "") +
+                           (scenario_.raises_level ? " and raised" : ""));
     return found;
   }
 
@@ -352,8 +339,7 @@ TEST_CASE("keys expire on time and for good under faults", "[strong-sim][S-69]")
   run_alone("ttl",
             {10,
              {"an expiry is final", "no key is served after its expiry", "no key expires early",
-              "Ouro-Expires states the expiry", "an expiry is unconfirmed only at level 3",
-              "a lease survives an outage of its shard"}});
+              "Ouro-Expires states the expiry", "a lease survives an outage of its shard"}});
 }
 
 TEST_CASE("patches and operations on fields are atomic under faults",
@@ -362,8 +348,7 @@ TEST_CASE("patches and operations on fields are atomic under faults",
             {10,
              {"adds to fields keep the total", "a compare of a field excludes other transactions",
               "an acknowledged patch stays", "a conditional patch creates no key",
-              "only a renewal changes the expiry", "a reverse scan descends and omits no key",
-              "documents need feature level 4"}});
+              "only a renewal changes the expiry", "a reverse scan descends and omits no key"}});
 }
 
 TEST_CASE("indexes that are built online agree with their keys under faults",

@@ -1,7 +1,7 @@
 // A node exits after a disk error only if the others can serve its data, and only once.
-#include "cluster/state/state_view.hpp"
 #include "node/upkeep/restart_policy.hpp"
 #include "tests/node/disk_probe.hpp"
+#include "tests/support/fixed_metadata.hpp"
 
 #include <set>
 #include <string>
@@ -21,9 +21,7 @@ cluster::ViewParts three_nodes() {
     const std::string name = "n" + std::to_string(to_integer(id));
     settings.nodes.push_back({id, name, name, 7070, 7170, "", 1});
   }
-  const auto state = cluster::found(settings);
-  REQUIRE(state);
-  return cluster::view_of(*state).parts();
+  return cluster::first_view(settings).parts();
 }
 
 std::string needs_n1(cluster::ViewParts parts, std::set<NodeId> healthy = {n2, n3},

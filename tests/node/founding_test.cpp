@@ -222,14 +222,9 @@ TEST_CASE("a cluster without a founding id gets one when its level rises", "[fou
   options.founded_at_level_1 = true;
   SimCluster cluster(9, options);
   REQUIRE(forms(cluster, 3));
-  REQUIRE(cluster.state(m1)->founding_id == 0);
-  cluster.kill(m3);  // it must find its way back without having seen the change
-  REQUIRE(cluster.wait(
-      30s, [&] { return cluster.carry_out(m1, cluster::SetFeatureLevel{2}, 5s).has_value(); }));
+  CHECK(cluster.state(m1)->feature_level == feature_level_base);
   const std::uint64_t founding = cluster.state(m1)->founding_id;
   CHECK(founding != 0);
-  cluster.start(m3);
-  REQUIRE(forms(cluster, 3));
   CHECK(cluster.state(m3)->founding_id == founding);
   kill_all(cluster);
   for (const NodeId machine : {m3, m2, m1}) cluster.start(machine);
@@ -247,9 +242,9 @@ TEST_CASE("a node that is cut off while the level rises reconnects", "[founding]
   REQUIRE(forms(cluster, 3));
   cluster.network().isolate(m3);
   cluster.scheduler().run_for(10s);
-  REQUIRE(cluster.carry_out(m1, cluster::SetFeatureLevel{2}, 5s));
+  REQUIRE(cluster.carry_out(m1, cluster::SetFeatureLevel{feature_level_max}, 5s));
   cluster.network().heal();
-  CHECK(cluster.wait(30s, [&] { return cluster.state(m3)->feature_level == 2; }));
+  CHECK(cluster.wait(30s, [&] { return cluster.state(m3)->feature_level == feature_level_max; }));
 }
 
 TEST_CASE("a joiner that is restarted with a corrected address comes up", "[founding]") {
@@ -317,11 +312,11 @@ TEST_CASE("a founding takes the highest level that all founders support", "[foun
   NodeConfig config;
   config.bootstrap_expect = 2;
   SeededRandom random(1);
-  const auto founding = make_founding(config, {candidate("b", 5), candidate("a", 3)}, random);
+  const auto founding = make_founding(config, {candidate("b", 9), candidate("a", 8)}, random);
   REQUIRE(founding);
-  CHECK(founding->feature_level == 3);
+  CHECK(founding->feature_level == 8);
   CHECK(founding->founders.at(0).member.host == "a");
-  CHECK_FALSE(make_founding(config, {candidate("b", 5), candidate("127.0.0.1", 3)}, random));
+  CHECK_FALSE(make_founding(config, {candidate("b", 9), candidate("127.0.0.1", 8)}, random));
 }
 
 TEST_CASE("an acceptor keeps its promise and reports what it accepted", "[founding]") {
@@ -342,29 +337,6 @@ TEST_CASE("an acceptor keeps its promise and reports what it accepted", "[foundi
   CHECK_FALSE(cast_vote(record, {2, 0, {4, 1}, {}}).granted);
   for (std::size_t size = 0; size < accept.meta.size(); ++size)
     CHECK_FALSE(decode_ballot({accept.kind, accept.meta.substr(0, size), {}}));
-}
-
-TEST_CASE("a founder follows an older release only if all founders respond", "[founding]") {
-  NodeConfig config;
-  config.founding.emplace().nodes.resize(3);
-  NodeDescription self = candidate("m1", 2);
-  self.cluster = 7;
-  self.node = m1;
-  cluster::Welcome roster{7, 1, m2, {{m1, "m1", 1}, {m2, "m2", 1}, {m3, "m3", 1}}, NodeId(4), {}};
-  const auto action = [&](const std::vector<NodeId>& responding) {
-    std::vector<PeerReport> reports;
-    for (const NodeId node : responding) {
-      roster.node = node;
-      reports.push_back(report_from_roster(roster, self));
-    }
-    return next_founding_step(config, self, FoundingRecord(), reports).action;
-  };
-  CHECK(action({m2}) == FoundingStep::Action::wait);
-  CHECK(action({m2, m3}) == FoundingStep::Action::follow_file);
-  roster.begun = {m2, m3};
-  CHECK(action({m2}) == FoundingStep::Action::request_entry);
-  roster.begun = {m1, m2};
-  CHECK(action({m2}) == FoundingStep::Action::stop);
 }
 
 }  // namespace

@@ -376,17 +376,6 @@ TEST_CASE("overwrites of a key leave one hint, which has a value only on a fallb
   CHECK(c.get(owners[2], "k", 1) == value + key(49));
 }
 
-TEST_CASE("below feature level 8 each write is a hint with its value", "[merged-hints]") {
-  SimClusterOptions options{.repair = no_repair()};
-  options.founded_at_level_1 = true;
-  Cluster c(options);
-  c.kill(n3);
-  for (int i = 0; i < 5; ++i) REQUIRE(c.put(n1, "k", std::string(1000, 'v')).has_value());
-  c.wait(1s);
-  CHECK(c.kept().hints == 5);
-  CHECK(c.kept().bytes > 5000);
-}
-
 TEST_CASE("a merged hint is reported by its oldest write, and redirected by its newest",
           "[merged-hints]") {
   Cluster c(5, {.age = 100s});

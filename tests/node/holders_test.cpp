@@ -162,10 +162,9 @@ TEST_CASE("one full node is not ready, but a full majority is", "[holders]") {
 
 TEST_CASE("a sync waits for a node that was drained while it was down", "[holders]") {
   SimClusterOptions options = with_nodes(4);
-  SECTION("at the highest feature level") {}
-  SECTION("at feature level 4") { options.founded_at_level_1 = true; }
+  SECTION("in a new cluster") {}
+  SECTION("in an upgraded cluster") { options.founded_at_level_1 = true; }
   RegionStage s(options, "");
-  if (options.founded_at_level_1) s.carry_out(cluster::SetFeatureLevel{4});
   s.join("us", 1);
   s.commit();
   REQUIRE(s.change_ends());
@@ -188,19 +187,14 @@ TEST_CASE("a sync waits for a node that was drained while it was down", "[holder
   CHECK(s.held(owner, "k") == Roles::Values{"v"});
 }
 
-TEST_CASE("a sync waits for an arbiter only while the cluster cannot tell it from a drained node",
-          "[holders]") {
-  SimClusterOptions options = with_nodes(3);
-  SECTION("at the highest feature level") {}
-  SECTION("at feature level 4") { options.founded_at_level_1 = true; }
-  RegionStage s(options, "");
-  if (options.founded_at_level_1) s.carry_out(cluster::SetFeatureLevel{4});
+TEST_CASE("a sync does not wait for an arbiter", "[holders]") {
+  RegionStage s(with_nodes(3), "");
   const NodeId arbiter = s.join("ap", 1, 0).front();
   s.commit();
   REQUIRE(s.change_ends());
   s.world.kill(arbiter);
   s.pass(8s);
-  CHECK(sync_status(s, NodeId{1}) == (options.founded_at_level_1 ? 504 : 200));
+  CHECK(sync_status(s, NodeId{1}) == 200);
   CHECK(sync_status(s, NodeId{1}, R"(,"quorum":true)") == 200);
 }
 

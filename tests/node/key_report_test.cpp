@@ -89,26 +89,6 @@ TEST_CASE("a value that only nodes which stand in keep is in the report of its k
   CHECK(hints == 3);
 }
 
-TEST_CASE("the report of a key says when it leaves hints out") {
-  SimClusterOptions options = Reported::five_nodes();
-  options.founded_at_level_1 = true;  // each write is a hint
-  Reported t(options);
-  t.cluster.kill(t.owners.back());
-  t.pass(3s);
-  const auto incomplete = [&t] {
-    const json report = t.report(t.owners.front());
-    return std::ranges::count_if(report["replicas"], [](const json& copy) {
-      return !copy.value("hints_complete", true) && copy["hints"].size() == 100;
-    });
-  };
-  for (int i = 0; i < 100; ++i) t.put(t.owners.front(), "v");
-  t.pass(1s);
-  CHECK(incomplete() == 0);
-  t.put(t.owners.front(), "v");
-  t.pass(1s);
-  CHECK(incomplete() == 1);
-}
-
 TEST_CASE("the report of a key tells its dead writes, and when a hint last repaired a copy") {
   Reported t;
   t.put(t.owners.front(), "first");

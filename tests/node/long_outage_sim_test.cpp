@@ -1,7 +1,7 @@
 // One node of three or five is down while clients write more than the other disks can hold. Nodes
-// that keep its hints crash, and in a third of the runs the topology changes. In some, the
-// feature level rises. The node returns under writes. No disk fills up, nothing acknowledged is
-// lost, and nothing deleted comes back.
+// that keep its hints crash, and in a third of the runs the topology changes. Some clusters were
+// upgraded. The node returns under writes. No disk fills up, nothing acknowledged is lost, and
+// nothing deleted comes back.
 #include "sim/run.hpp"
 #include "tests/node/disk_probe.hpp"
 #include "tests/node/hot_key_clients.hpp"
@@ -16,7 +16,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <map>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -35,20 +34,14 @@ constexpr std::uint64_t large_data =
 constexpr std::uint64_t hint_bytes_max = large_data * 3 / 2 + (1 << 20);
 constexpr Duration calm_time = 15s, fault_time = 10s, return_time = 4s;
 
-/// Up to this feature level, each write is a hint of its own.
-constexpr std::uint32_t unmerged_level = 7;
-constexpr const char* hints_are_small = "hints take what has changed";
-
-enum class Level : std::uint8_t { newest, raised_in_outage, unmerged };
-
 struct Shape {
   bool changes = false;  ///< One more machine joins during the outage, and an Operator goes on.
-  Level level = Level::newest;
+  bool upgraded = false;
 };
 
 SimClusterOptions outage_options(std::uint64_t seed, Shape shape) {
   SimClusterOptions options;
-  options.founded_at_level_1 = shape.level != Level::newest;
+  options.founded_at_level_1 = shape.upgraded;
   options.nodes = seed % 2 == 0 ? 5 : 3;
   options.loops = 1 + SeededRandom(seed).below(3);
   options.random_encryption = true;
@@ -59,12 +52,6 @@ SimClusterOptions outage_options(std::uint64_t seed, Shape shape) {
     config.memory_bytes = 8 * config.memtable_bytes;
   };
   return options;
-}
-
-/// Repeats a command until the cluster has a leader that accepts it.
-void insist(SimCluster& cluster, const cluster::CommandBody& body) {
-  REQUIRE(cluster.wait(
-      30s, [&] { return cluster.carry_out(cluster.serving().front(), body, 2s).has_value(); }));
 }
 
 /// One run, on a cluster whose nodes all serve.
@@ -92,10 +79,11 @@ class LongOutage {
     work(OverwritingClients::key_count, 1s);
     note("kill", absent_);
     cluster_.kill(absent_);
-    if (shape_.level == Level::raised_in_outage) raise_level();
     work(OverwritingClients::key_count, calm_time);
     log_.expect(overwriting_.acknowledged() * 10 > overwriting_.attempts() * 9,
                 "writes succeed while one node is down", "more than a tenth have failed");
+    log_.expect(overwriting_.acknowledged() * OverwritingClients::value_bytes > hint_bytes_max,
+                "the writes exceed the bound on hints", "too few were acknowledged");
     const NodeId holder = check_hints();
     check(sim::run(cluster_.scheduler(), sim::outside, crash(holder), 1min));
     if (shape_.changes) commit_join();
@@ -129,14 +117,6 @@ class LongOutage {
     typed_.start(time);
     workload_.run(3, time);
     overwriting_.finish();
-  }
-
-  /// The hints from before it may keep their size.
-  void raise_level() {
-    work(OverwritingClients::key_count, 500ms);
-    insist(cluster_, cluster::SetFeatureLevel{unmerged_level + 1});
-    cluster_.scheduler().run_for(2s);
-    for (const NodeId node : cluster_.serving()) unmerged_bytes_[node] = hint_bytes(node);
   }
 
   void commit_join() {
@@ -177,7 +157,7 @@ class LongOutage {
     for (const NodeId node : cluster_.serving()) {
       const std::uint64_t bytes = hint_bytes(node);
       note(std::to_string(bytes) + " bytes of hints on", node);
-      log_.expect(bytes <= unmerged_bytes_[node] + hint_bytes_max, hints_are_small, story_.back());
+      log_.expect(bytes <= hint_bytes_max, "hints take what has changed", story_.back());
       if (bytes > most) holder = node;
       most = std::max(most, bytes);
     }
@@ -237,7 +217,6 @@ class LongOutage {
   TypedClients typed_;
   HotKeyClients hot_;
   Operator operator_;
-  std::map<NodeId, std::uint64_t> unmerged_bytes_;
   bool watching_ = true;
   std::uint64_t least_free_ = initially_free;
   std::vector<std::string> story_;
@@ -251,7 +230,6 @@ OutageResult simulate_outage(std::uint64_t seed, Shape shape) {
   SimCluster cluster(seed, outage_options(seed, shape));
   const auto all_serve = [&] { return cluster.serving() == cluster.nodes(); };
   REQUIRE(cluster.wait(30s, all_serve));
-  if (shape.level != Level::newest) insist(cluster, cluster::SetFeatureLevel{unmerged_level});
   if (shape.changes) cluster.add();
   REQUIRE(cluster.wait(30s, all_serve));
   REQUIRE(create_typed_buckets(cluster));
@@ -263,19 +241,8 @@ TEST_CASE("a long outage under overwrites fills no disk and loses nothing", "[lo
   Seeds seeds(6, 4);
   for (const std::uint64_t seed : seeds) {
     CAPTURE(seed);
-    const Level level = seed % 7 == 4 || seed % 7 == 5 ? Level::raised_in_outage : Level::newest;
-    const OutageResult result = simulate_outage(seed, {seed % 3 == 0, level});
+    const OutageResult result = simulate_outage(seed, {seed % 3 == 0, seed % 7 == 4});
     seeds.report(seed, result.wrong, result.story);
-  }
-}
-
-// Otherwise the test above would write too little to tell.
-TEST_CASE("a long outage exceeds the bound on hints if they are not merged") {
-  for (const std::uint64_t seed : {1U, 2U}) {
-    const OutageResult result = simulate_outage(seed, {.level = Level::unmerged});
-    CAPTURE(seed, result.wrong, result.story);
-    CHECK(std::ranges::any_of(
-        result.wrong, [](const std::string& line) { return line.contains(hints_are_small); }));
   }
 }
 

@@ -78,6 +78,7 @@ suites += {'node': [
     'disk_faults.cpp',
     'directory_sim_test.cpp',
     'founding_test.cpp',
+    'upgrade_wait_test.cpp',
     'rebuild_sim_test.cpp',
     'convert_sim_test.cpp',
     'follow_sim_test.cpp',

@@ -40,20 +40,14 @@ class Outage::Phase {
     add_watches();
     cluster_.scheduler().run_for(3s + Duration(random_.below(2'000'000'000)));
 
-    // Below feature level 3 nothing is relayed, so a broken link leaves only the checks of `work`.
-    const bool relays = cluster_.node(nodes.front()).metadata().view()->supports(Feature::relay);
     const std::optional<NodeId> down = inject(nodes);
     const Duration time = 20s + Duration(random_.below(5'000'000'000));
-    if (link_broken_ && !relays) {
-      work(time);
-    } else {
-      QuorumProbes probes(cluster_, random_.next(), log_, {buckets_, voters});
-      WatchAudit audit(cluster_, random_.next(), log_, probes, *waiting_);
-      probes.start(time);
-      audit.start(time);
-      work(time);
-      check(cluster_.wait(1min, [&] { return !probes.running() && !audit.running(); }));
-    }
+    QuorumProbes probes(cluster_, random_.next(), log_, {buckets_, voters});
+    WatchAudit audit(cluster_, random_.next(), log_, probes, *waiting_);
+    probes.start(time);
+    audit.start(time);
+    work(time);
+    check(cluster_.wait(1min, [&] { return !probes.running() && !audit.running(); }));
     cluster_.network().heal();
     if (down) cluster_.start(*down);
     note("the outage ends");
@@ -164,7 +158,6 @@ class Outage::Phase {
   }
 
   void break_link() {
-    link_broken_ = true;
     note("outage: broken link, " +
          sim::break_random_link(cluster_.network(), cluster_.nodes(), random_, 1h));
   }
@@ -183,7 +176,6 @@ class Outage::Phase {
   ProbedBuckets buckets_;
   std::optional<WaitingClients> waiting_;
   std::vector<std::string> faults_;
-  bool link_broken_ = false;
 };
 
 Outage::Outage(SimCluster& cluster, std::uint64_t seed, CheckLog& log, std::string strong_bucket)

@@ -15,8 +15,8 @@ using namespace std::chrono_literals;
 constexpr NodeId n1{1}, n2{2}, n3{3};
 
 struct Repaired {
-  explicit Repaired(std::uint64_t seed, unsigned nodes = 3, bool level_1 = false)
-      : cluster(seed, {.nodes = nodes, .n = std::min(nodes, 3u), .founded_at_level_1 = level_1}) {
+  explicit Repaired(std::uint64_t seed, unsigned nodes = 3)
+      : cluster(seed, {.nodes = nodes, .n = std::min(nodes, 3u)}) {
     REQUIRE(cluster.wait(30s, [&] { return cluster.serving().size() == nodes; }));
     put("k", "v");
     cluster.scheduler().run_for(1s);  // the answer does not wait for the last replica
@@ -53,10 +53,8 @@ struct Repaired {
 };
 
 TEST_CASE("a node whose metadata was repaired gets it from the others, and votes again") {
-  for (unsigned round = 0; round < 6; ++round) {
-    const NodeId node{1 + round % 3};  // one of them leads
-    const bool counted_boots = round < 3;
-    Repaired t(to_integer(node), 3, counted_boots);
+  for (const NodeId node : {NodeId{1}, NodeId{2}, NodeId{3}}) {  // one of them leads
+    Repaired t(to_integer(node));
     t.cluster.kill(node);
     t.repair(node);
     // The log contradicts itself: once such a node had to be replaced.
@@ -77,7 +75,6 @@ TEST_CASE("a node whose metadata was repaired gets it from the others, and votes
     t.cluster.kill(node);
     t.cluster.start(node);
     REQUIRE(t.cluster.wait(60s, [&] { return t.cluster.ready(node); }));
-    if (counted_boots) CHECK(t.cluster.state(node)->members.at(node).boot < 2 * 65'536);
   }
 }
 

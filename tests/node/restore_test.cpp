@@ -176,7 +176,7 @@ TEST_CASE("after boots were closed a write's context still leaves out a sibling 
   CHECK(bench.done(bench.cluster.get(n1, name, {}, 5s)).values.size() == 2);
 }
 
-// All boots of a removed node are closed, and feature level 1 has no form for a hole in them.
+// All boots of a removed node are closed, and a context has no form for a hole in them.
 TEST_CASE("a write's context leaves out a sibling that a removed node wrote") {
   Bench bench({.nodes = 2});
   std::vector<std::string> absent;

@@ -55,8 +55,7 @@ class Fixture {
     };
     files_ = std::make_unique<DiskScrub>(
         DiskScrub::Parts{{{"db", *db_}}, *scrub_lane_, turn, bytes_per_second});
-    scrub_ = std::make_unique<Scrub>(
-        Scrub::Parts{"scrub", *files_, loop, *db_, 0, [this] { return may_store; }, times});
+    scrub_ = std::make_unique<Scrub>(Scrub::Parts{"scrub", *files_, loop, *db_, 0, times});
     scrub_->start();
   }
   /// Keeps only what the scrub has stored.
@@ -76,7 +75,6 @@ class Fixture {
 
   Duration before_turn{};  ///< That clients have the disk for themselves before each piece.
   ScrubTimes times{.first_round = {}, .after_startup = {}};
-  bool may_store = true;
 
  private:
   sim::Scheduler scheduler_{1};
@@ -154,16 +152,6 @@ TEST_CASE("a scrub without a period runs only by hand, each time from the start"
   f.run_for(2h);
   CHECK(f.stats().scrub_rounds == 1);
   CHECK(f.stats().scrubbed_bytes >= read + f.stats().table_bytes);
-}
-
-TEST_CASE("a scrub stores nothing below its feature level", "[scrub]") {
-  Fixture f;
-  f.may_store = false;
-  const auto before = f.stats().last_sequence;
-  f.start(rate);
-  f.run_for(5min);
-  CHECK(f.stats().scrub_rounds == 1);
-  CHECK(f.stats().last_sequence == before);
 }
 
 TEST_CASE("the record of a scrub keeps its format, and a time in the future is ignored",

@@ -36,6 +36,7 @@ struct SimClusterOptions {
   SpanSink* spans = nullptr;                                      ///< Of all nodes.
   bool start = true;  ///< False: the founders' machines exist, and nothing runs on them yet.
   /// The founders' directories are as release 0.1.0 left them: feature level 1, no founding id.
+  /// Once all have started, the level rises to `feature_level_base`, and they serve.
   bool founded_at_level_1 = false;
   /// Changes the configuration of a machine, at each start.
   std::function<void(NodeId machine, NodeConfig& config)> configure = {};

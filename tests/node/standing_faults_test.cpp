@@ -79,17 +79,6 @@ TEST_CASE("a member that restarts with the default name ignores no setting") {
   }
 }
 
-TEST_CASE("authentication below its feature level is a fault if it lasts") {
-  LoneNode node;
-  node.state.feature_level = 1;
-  CHECK(node.look(0s).empty());
-  node.access.mode = security::AuthMode::required;
-  CHECK(node.look(20s).empty());
-  CHECK(node.look(30s) == "auth_needs_feature_level");
-  node.state.feature_level = 2;
-  CHECK(node.look(31s).empty());
-}
-
 TEST_CASE("members of another cluster that keep calling are a fault of a lone node only") {
   LoneNode node;
   node.turns_away = true;
@@ -125,16 +114,12 @@ TEST_CASE("replicas that differ and retained keys are faults while they last") {
 TEST_CASE("a node whose cache cannot hold what lookups need advises enough memory") {
   constexpr std::size_t mebibyte = 1 << 20;
   engine::IndexMemory indexes{.capacity_bytes = 370 * mebibyte, .needed_bytes = 370 * mebibyte};
-  CHECK_FALSE(memory_condition(indexes, 512 * mebibyte, true));
+  CHECK_FALSE(memory_condition(indexes, 512 * mebibyte));
   indexes.needed_bytes = 1000 * mebibyte;
-  const auto low = memory_condition(indexes, 512 * mebibyte, true);
+  const auto low = memory_condition(indexes, 512 * mebibyte);
   REQUIRE(low);
   CHECK(low->fault.code == "memory_low");
   CHECK(low->fault.text.contains("memory_mib = 2048"));
-  CHECK(!low->fault.text.contains("feature level"));
-  const auto unpartitioned = memory_condition(indexes, 512 * mebibyte, false);
-  REQUIRE(unpartitioned);
-  CHECK(unpartitioned->fault.text.contains("raise the feature level"));
 }
 
 }  // namespace

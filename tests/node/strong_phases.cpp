@@ -29,7 +29,7 @@ class StrongPhaseRun {
     for (const NodeId node : cluster_.nodes()) await_readiness(node);
     pass(6s);  // until pauses have ended
     if (phase == StrongPhase::blackout) blackout();
-    if (phase == StrongPhase::shard_outage && parts_.at_level_3) shard_outage();
+    if (phase == StrongPhase::shard_outage) shard_outage();
     if (phase == StrongPhase::rolling_restart) rolling_restart();
     if (phase == StrongPhase::full_disks) full_disks();
     return std::move(faults_);
@@ -263,13 +263,10 @@ class StrongPhaseRun {
     while (written < 12 && ask(large, 1s).status / 100 == 2) ++written;
     note(std::to_string(written) + " large values were written");
     pass(2s);
-    // Below feature level 3 a leader does not learn that its followers are full.
-    if (parts_.at_level_3 || subset == all) {
-      expect(ask(request("PUT", "leases", "/" + lease), 8s), {200}, "full disks allow renewals");
-      for (const std::string& key : keys)
-        expect(ask(request("DELETE", "kv", "/" + key), 8s), {204, 404}, "full disks allow deletes");
-      expect(ask(request("GET", "kv", "?prefix=probe/"), 8s), {200}, "full disks allow scans");
-    }
+    expect(ask(request("PUT", "leases", "/" + lease), 8s), {200}, "full disks allow renewals");
+    for (const std::string& key : keys)
+      expect(ask(request("DELETE", "kv", "/" + key), 8s), {204, 404}, "full disks allow deletes");
+    expect(ask(request("GET", "kv", "?prefix=probe/"), 8s), {200}, "full disks allow scans");
     for (const NodeId node : nodes) cluster_.machine(node).disk().set_capacity(UINT64_MAX);
     note("all disks have room");
     pass(2s);

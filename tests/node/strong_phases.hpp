@@ -25,7 +25,6 @@ struct StrongPhaseParts {
   CheckLog& log;
   std::string bucket;  ///< The phases use its keys below "probe/".
   unsigned shards = 1;
-  bool at_level_3 = true;
   std::uint64_t seed = 1;
 };
 

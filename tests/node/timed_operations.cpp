@@ -60,10 +60,6 @@ Task<bool> TimedOperations::write_lease(std::string id) {
   if (random_.one_in(3)) request.terms.idempotency_key = id;
   Lease lease{request.name.key, *request.ttl_seconds * timed_second, cluster_.clock().wall()};
   const Instant began = cluster_.clock().now();
-  const std::vector<NodeId> serving = cluster_.serving();
-  lease.dated = !serving.empty() && std::ranges::all_of(serving, [this](NodeId node) {
-    return cluster_.node(node).metadata().view()->supports(Feature::stamp_lead);
-  });
   const std::optional<kv::Written> written = co_await put(std::move(request), &lease.scope);
   if (!written) co_return false;
   lease.acknowledged = cluster_.clock().wall();
@@ -92,7 +88,6 @@ Task<void> TimedOperations::keep_lease(Lease& lease, std::string context) {
     // Without a response the write may be executed at any later time, even after the expiry.
     lease.judged = lease.judged && written && *written && witness_.time_was_known(began);
     lease.kept = true;
-    lease.dated = false;
   }
 }
 
@@ -129,7 +124,7 @@ void TimedOperations::judge(const Lease& lease, const kv::Found& found, WallTime
     if (lease.kept) ++checked_.kept;
     if (!is_about(value.expires, lease.sent + lease.ttl, lease.acknowledged + lease.ttl))
       wrong_.push_back(which + "expires at " + std::to_string(value.expires / 1000));
-    if (lease.dated && !is_about(value.modified, lease.sent, lease.acknowledged))
+    if (!lease.kept && !is_about(value.modified, lease.sent, lease.acknowledged))
       wrong_.push_back(which + "is dated " + std::to_string(value.modified / 1000));
   }
 }

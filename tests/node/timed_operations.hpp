@@ -49,8 +49,7 @@ class TimedOperations {
     WallTime sent = 0, acknowledged = 0;  // true time
     bool judged = false;                  // the time had to be known
     bool on_majority = false;
-    bool dated = false;  // below feature level 2 the stamp, which may be ahead, is the date
-    bool kept = false;   // rewritten with keep_ttl
+    bool kept = false;  // rewritten with keep_ttl
     RequestScope scope{};
   };
   struct Order {

@@ -401,16 +401,5 @@ TEST_CASE("a write that keeps the TTL does nothing without a majority to read fr
   CHECK(t.converged() == Values{"old"});
 }
 
-TEST_CASE("keeping the TTL is rejected below feature level 3", "[keep]") {
-  SimClusterOptions options;
-  options.founded_at_level_1 = true;
-  Replicas t(1, options);
-  REQUIRE(!t.cluster.node(n1).metadata().view()->supports(Feature::keep_ttl));
-  const kv::Outcome<kv::Written> outcome = t.put_keeping(n1);
-  REQUIRE(outcome.has_error());
-  CHECK(outcome.error().code == kv::FailureCode::invalid_argument);
-  CHECK(outcome.error().detail.contains("feature level 3"));
-}
-
 }  // namespace
 }  // namespace ouro::node::write_order_test

@@ -62,11 +62,5 @@ TEST_CASE("bundled reads find values on disk, and with a replica down") {
   CHECK(read_at_once(s, s.nodes()[0], values, 60) == 60);
 }
 
-TEST_CASE("concurrent reads succeed at feature level 1, which has no bundled fetches") {
-  Stage s(2, {.founded_at_level_1 = true});
-  const std::vector<std::string> values = write_values(s, 10, 10);
-  CHECK(read_at_once(s, s.any(), values, 40) == 40);
-}
-
 }  // namespace
 }  // namespace ouro::node::bundled_reads_test

@@ -104,7 +104,6 @@ struct Issuer {
   const Signer first{'a'}, second{'b'};
   Result<std::string> served = key_set(first.jwk());
   unsigned loads = 0;
-  bool may_store = true;
   std::shared_ptr<sim::FileSystem> files;
   sim::Scheduler scheduler{1};
   sim::Life life = scheduler.new_life();
@@ -113,9 +112,8 @@ struct Issuer {
   IdentityTrust trust;
   TimerLoop loop{scheduler.get_executor(), clock};
   JwksKeeper keeper{loop,
-                    {trust, clock, JwksCache(*files, "node/jwks"), [this] { return may_store; },
-                     [this] { return make_lane(); }, [](const IssuerSettings&, const KeySet&) {},
-                     [](const Error&) {}}};
+                    {trust, clock, JwksCache(*files, "node/jwks"), [this] { return make_lane(); },
+                     [](const IssuerSettings&, const KeySet&) {}, [](const Error&) {}}};
   JwtVerifier verifier{trust};
 };
 
@@ -225,9 +223,8 @@ TEST_CASE("a load that was under way when a key was first missed does not make i
 
 TEST_CASE("a node that starts while its issuer is down uses the last keys, or awaits keys") {
   const auto files = std::make_shared<sim::FileSystem>();
-  const auto run_before = [&files](bool may_store) {
+  const auto run_before = [&files] {
     Issuer before(files);
-    before.may_store = may_store;
     before.pass(1s);
     before.served = key_set(before.second.jwk());
     before.pass(61s);
@@ -243,9 +240,8 @@ TEST_CASE("a node that starts while its issuer is down uses the last keys, or aw
     CHECK(after.trust.current()->awaits_keys == !accepts);
     return accepts;
   };
-  run_before(false);
   CHECK(!restart("here"));
-  run_before(true);
+  run_before();
   CHECK(restart("here"));
   CHECK(!restart("elsewhere"));
 }

@@ -1,6 +1,7 @@
 // A cluster whose state stays as a configuration describes it, until a test says otherwise.
 #pragma once
 
+#include "base/feature.hpp"
 #include "cluster/state/state_view.hpp"
 #include "cluster/state/view.hpp"
 #include "tests/support/catch.hpp"
@@ -10,10 +11,11 @@
 
 namespace ouro::cluster {
 
-/// The first view of a cluster.
+/// The first view of a cluster, at a feature level at which nodes serve.
 inline View first_view(const Settings& settings) {
-  const Result<State> state = found(settings);
+  Result<State> state = found(settings);
   REQUIRE(state.has_value());
+  state->feature_level = feature_level_base;
   return view_of(*state);
 }
 

@@ -19,6 +19,7 @@ suites += {'cluster': [
     'route_table_test.cpp',
     'sightings_test.cpp',
     'state_fixture.cpp',
+    'state_levels_test.cpp',
     'state_model_test.cpp',
     'steward_plan_test.cpp',
     'swim_coding_test.cpp',

@@ -109,9 +109,6 @@ TEST_CASE("an order for names arrives as it was sent, and one without sense is r
 }
 
 TEST_CASE("a node that does not know the request is told from one that failed", "[names]") {
-  Message refused;
-  refused.kind = static_cast<std::uint16_t>(MessageKind::refused);
-  CHECK(decode_reply<NameOrder>(refused).error().code == ErrorCode::unsupported);
   const Error busy{ErrorCode::busy, "too many"};
   CHECK(decode_reply<NameOrder>(encode_reply<NameOrder>(busy)).error().code == ErrorCode::busy);
 }

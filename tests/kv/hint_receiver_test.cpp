@@ -59,6 +59,16 @@ TEST_CASE("a node whose own copy of a key is damaged does not call the hint for 
   CHECK(damaged.error().code == ErrorCode::corruption);
 }
 
+TEST_CASE("a hint that the governor was charged for is stored, however long it had to wait") {
+  Transfer t;
+  constexpr std::size_t size = 1 << 20;
+  Taking taking(t, size / 10);
+  const Instant begun = taking.loop.clock().now();
+  for (unsigned key = 0; key < 3; ++key)
+    CHECK(taking.take({row_for(source_b, t.a().put(key, std::string(size, 'v')))}).front());
+  CHECK(taking.loop.clock().now() - begun >= std::chrono::seconds(20));
+}
+
 // All who kept something for a node bring it at once when that is back; only it can say how much it
 // bears beside its clients.
 TEST_CASE("a node takes what was kept for it as fast as its own governor allows", "[S-23]") {

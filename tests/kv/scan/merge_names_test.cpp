@@ -108,7 +108,7 @@ TEST_CASE("an order for names arrives as it was sent, and one without sense is r
   CHECK_FALSE(decode<NameOrder>(encode(order)));
 }
 
-TEST_CASE("a node that does not know the request is told from one that failed", "[names]") {
+TEST_CASE("a reply about names carries the error of its replica", "[names]") {
   const Error busy{ErrorCode::busy, "too many"};
   CHECK(decode_reply<NameOrder>(encode_reply<NameOrder>(busy)).error().code == ErrorCode::busy);
 }

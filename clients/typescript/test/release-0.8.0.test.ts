@@ -1,8 +1,8 @@
-// A program written against release 0.5.0. It must keep type-checking and passing without edits: a change that
-// breaks it breaks users' programs too. It names every export, and uses no helper that could change.
+// A program written against release 0.8.0. A change that breaks it breaks users' programs too, and needs an upgrade
+// step in the changelog. It names every export, and uses no helper that could change.
 
 import { promisify } from 'node:util';
-import { afterAll, expect, inject, test } from 'vitest';
+import { afterAll, expect, inject, test, vi } from 'vitest';
 import * as ouro from '../src/node/index.js';
 import { OuroStore, type OuroStoreOptions } from '../src/stores/express-session.js';
 import { KeyvOuro } from '../src/stores/keyv.js';
@@ -26,11 +26,14 @@ export const otherOptions: ouro.ClientOptions[] = [
 const client = new Client(inject('nodes'), options);
 afterAll(() => client.close());
 
-const create = (name: string, properties: ouro.BucketProperties) => client.createBucket(`v5-${name}`, properties);
+const create = (name: string, properties: ouro.BucketProperties) =>
+  client.createBucket(`released-${name}`, properties);
 const strongBucket = () => create('strong', { conflict: 'strong', shards: 1, watch: true });
+const auditing: ouro.BucketProperties = { conflict: 'strong', shards: 2, history: 3600, history_mib: 64 };
+const auditedBucket = () => client.createBucket<number>('released-audited', { ...auditing, old_values: true });
 
 test('values and siblings', async () => {
-  const bucket: ouro.Bucket<string[]> = client.bucket<string[]>('v5-values');
+  const bucket: ouro.Bucket<string[]> = client.bucket<string[]>('released-values');
   const call: ouro.CallOptions = { timeoutMs: 90_000, signal: new AbortController().signal };
   const consistency: ouro.Consistency = 'all';
   const read: ouro.ReadOptions = { ...call, consistency };
@@ -69,7 +72,7 @@ test('documents, counters and sets', async () => {
 });
 
 test('batches and scans', async () => {
-  const bucket = client.bucket('v5-scans');
+  const bucket = client.bucket('released-scans');
   const results = await bucket.batch([Op.put('a', '1'), Op.putJson('b', 2), Op.put('c', '3'), Op.get('d')]);
   expect(results.map((result) => result.status)).toEqual([201, 201, 201, 404]);
   const paging: ouro.PageOptions = { limit: 2, pageSize: 1 };
@@ -171,6 +174,66 @@ test('leases, locks and watches', async () => {
   expect([lock.held, lock.lease, lock.token]).toEqual([true, expect.any(String), expect.any(String)]);
   await lock.release();
   expect([lock.held, lock.signal.aborted]).toEqual([false, true]);
+});
+
+test('an existing bucket may have more shards, and defaults that a node omits', async () => {
+  await auditedBucket();
+  await client.createBucket('released-audited', { shards: 1, quota: 0, aws_settings: 'enforce' });
+  await expect(client.createBucket('released-audited', { shards: 4 })).rejects.toMatchObject({ code: 'bucket_exists' });
+});
+
+test('a watch from a time, with old values', async () => {
+  const bucket = await auditedBucket();
+  using live: ouro.Watch<number> = await bucket.watch({ prefix: 'old/' });
+  await bucket.putJson('old/k', 1);
+  await bucket.transact({ then: [ouro.Op.putJson('old/k', 2, { ttlSeconds: 3600 })] });
+  const since: Date = (await live.next())!.time!;
+  const options: ouro.WatchOptions = { prefix: 'old/', since, values: true, old: true, reconnect: true };
+  using replay = await bucket.watch(options);
+  expect(await replay.next()).toMatchObject({ time: since, old: undefined, expires: undefined });
+  const { old, values, cause, txn, expires }: ouro.WatchEvent<number> = (await replay.next())!;
+  expect([old?.json(), values[0]?.json(), cause]).toEqual([1, 2, 'write']);
+  expect([txn, expires]).toEqual([expect.any(String), expect.any(Date)]);
+});
+
+test('a watch with marks', async () => {
+  const bucket = await auditedBucket();
+  await bucket.putJson('marks/k', 1);
+  const options: ouro.WatchOptions<true> = { prefix: 'marks/', since: '0', marks: true };
+  using watch: ouro.Watch<number, ouro.Mark> = await bucket.watch(options);
+  const kinds: ouro.WatchEvent<number, ouro.Mark>['kind'][] = ['put', 'listed', 'resolved'];
+  for (const kind of kinds) await expect.poll(() => watch.next(100)).toMatchObject({ kind });
+});
+
+test('the retained history', async () => {
+  const bucket = await auditedBucket();
+  await bucket.putJson('history/k', 1);
+  const { oldest, bytes, cutShort, shards }: ouro.History = await bucket.history({ timeoutMs: 90_000 });
+  expect([oldest, bytes, cutShort, shards.length]).toEqual([expect.any(Date), expect.any(Number), false, 2]);
+  const { shard, parent, first, last }: ouro.ShardHistory = shards[0]!;
+  expect([shard, parent, first, last]).toEqual([0, undefined, expect.any(Number), expect.any(Number)]);
+});
+
+/** A node warns of a scan of a bucket that has neither keys nor properties, but not of every one. */
+async function scanUntil(isWarned: () => boolean, bucket: string, logger?: ouro.Logger): Promise<void> {
+  using own = new Client(inject('nodes'), { ...options, logger });
+  const scan = () => own.bucket(bucket).scan().toArray();
+  await expect.poll(() => scan().then(isWarned)).toBe(true);
+  expect(await scan()).toEqual([]);
+}
+
+test('the logger gets a warning once', async () => {
+  const lines: string[] = [];
+  const logger: ouro.Logger = { warn: (line) => lines.push(line) };
+  const warnings = () => lines.filter((line) => line.includes('released-unused-logged'));
+  await scanUntil(() => warnings().length > 0, 'released-unused-logged', logger);
+  expect(warnings()).toHaveLength(1);
+});
+
+test('without a logger, the console gets it', async () => {
+  const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+  await scanUntil(() => warn.mock.calls.length > 0, 'released-unused-printed');
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('released-unused-printed')]]);
 });
 
 test('the stores find what they stored in that release', async () => {

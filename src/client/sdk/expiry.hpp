@@ -15,7 +15,7 @@ Outcome<void> check_ttl(const WriteOptions& options);
 
 /// Parses "2026-01-05T10:00:02.000Z". Nothing for empty text; fails with bad_response otherwise.
 Outcome<std::optional<Expiry>> parse_expiry(const std::string& text);
-/// The same, with three or six decimals.
+/// The same, with up to six decimals.
 Outcome<std::optional<CommitTime>> parse_commit_time(const std::string& text);
 std::string commit_time_text(CommitTime time);
 

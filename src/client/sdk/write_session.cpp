@@ -1,15 +1,14 @@
 #include "client/sdk/write_session.hpp"
 
 #include <algorithm>
+#include <format>
 #include <utility>
 
 namespace ouro::sdk {
 namespace {
 
 std::string session_key(const Session& session) {
-  std::string key = "o1.";
-  for (int shift = 60; shift >= 0; shift -= 4) key += "0123456789abcdef"[session.id >> shift & 15];
-  return key + '.' + std::to_string(session.birth);
+  return std::format("o1.{:016x}.{}", session.id, session.birth);
 }
 
 }  // namespace

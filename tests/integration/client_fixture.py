@@ -36,7 +36,7 @@ class ClientCluster(ClusterTest):
         cls.ca_file, cls.other_ca_file = cls.cluster.ca_file, str(security.parent / "other" / "ca.crt")
         cls.seed = f"127.0.0.1:{cls.cluster.node('n1').port}"
         cls.proxy = FaultProxy(cls.cluster.node("n2"))
-        cls.proxy.ring_action = "pass"  # clients verify each new connection
+        cls.proxy.ring_action = "pass"  # discovery must not use up a script
         cls.addClassCleanup(cls.proxy.stop)
         cls.wait_for_nodes()
 

@@ -12,7 +12,6 @@ PROBLEMS = {  # status, code, retryable, indeterminate
     "no_leader": (503, "no_leader", True, False),
     "no_grants": (503, "auth_unavailable", True, False),
     "unconfirmed": (503, "expiry_unconfirmed", True, False),
-    "invalid": (400, "invalid_argument", False, False),
     "forbid": (403, "forbidden", False, False),
     "read_only": (403, "read_only", False, False),
     "internal": (500, "internal", False, False),

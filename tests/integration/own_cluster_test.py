@@ -12,6 +12,8 @@ from client_driver import Driver, each_library
 from cluster import Process, main, wait_until
 from fault_proxy import FaultProxy, Handler
 
+DISCOVERY_RETRY_SECONDS = 5
+
 
 class AddressHandler(Handler):
     def setup(self):
@@ -21,14 +23,10 @@ class AddressHandler(Handler):
     def forward(self, body):
         address = self.server
         del self.headers["Accept-Encoding"]
-        if address.older:
-            del self.headers["Ouro-Cluster"]
         status, answer, headers = super().forward(body)
         if self.path == "/v1/ring" and status == 200:
             ring = json.loads(answer)
             ring["nodes"][0]["http"] = address.advertised
-            if address.older:
-                ring.pop("founding", None)
             answer = json.dumps(ring).encode()
         elif self.command == "PUT" and status < 300:
             address.after_write()
@@ -39,16 +37,16 @@ class AddressHandler(Handler):
 
 
 class Address(FaultProxy):
-    """Leads to a cluster of one node, which advertises `member`. An `older` node behaves as before release 0.6.0."""
+    """Leads to a cluster of one node, which advertises `member`."""
 
-    def __init__(self, node, member=None, older=False):
+    def __init__(self, node, member=None):
         super().__init__(node)
         self.RequestHandlerClass, self.sockets, self.after_write = AddressHandler, [], lambda: None
-        self.advertised, self.older, self.idle_seconds = (member or self).url, older, 55
+        self.advertised, self.idle_seconds = (member or self).url, 55
         self.next_node = None  # takes over after the next read of a key
 
-    def lead_to(self, node, older=False):
-        self.node, self.older, sockets, self.sockets = node, older, self.sockets, []
+    def lead_to(self, node):
+        self.node, sockets, self.sockets = node, self.sockets, []
         for each in sockets:
             with contextlib.suppress(OSError):  # closed already
                 each.shutdown(socket.SHUT_RDWR)
@@ -70,8 +68,8 @@ class TwoClusters(unittest.TestCase):
         wait_until(lambda: process.node.ask("PUT", "/v1/buckets/strong", strong).status < 300, 60, "a strong bucket")
         return process.node
 
-    def address(self, *arguments, **options):
-        address = Address(*arguments, **options)
+    def address(self, *arguments):
+        address = Address(*arguments)
         self.addCleanup(address.stop)
         return address
 
@@ -82,9 +80,9 @@ class TwoClusters(unittest.TestCase):
         self.assertEqual(self.write(driver), ["own"])
         return driver
 
-    def routed_driver(self, older=False):
-        member = self.address(self.own, older=older)
-        seed = self.address(self.own, member, older)
+    def routed_driver(self):
+        member = self.address(self.own)
+        seed = self.address(self.own, member)
         driver = self.driver(seed)
         wait_until(lambda: driver.run("put", "test", "k") == [member.server_port], 90, "the member is used")
         return driver, seed, member
@@ -111,14 +109,13 @@ class TwoClusters(unittest.TestCase):
 
     @each_library
     def test_a_failover_does_not_reach_another_cluster_at_the_address_of_a_member(self):
-        for own_is_older, other_is_older in (False, False), (False, True), (True, True):
-            driver, tunnel, member = self.routed_driver(own_is_older)
-            member.lead_to(self.other, other_is_older)
-            tunnel.script("lose*")
-            wait_until(lambda: self.assertEqual(self.write(driver, seconds=0.3), []) or "wrong_cluster" in driver.log,
-                       60, "the client finds the other cluster")
-            tunnel.script("pass*")
-            self.assertEqual(self.write(driver), ["own"])
+        driver, tunnel, member = self.routed_driver()
+        member.lead_to(self.other)
+        tunnel.script("lose*")
+        wait_until(lambda: self.assertEqual(self.write(driver, seconds=0.3), []) or "wrong_cluster" in driver.log,
+                   60, "the client finds the other cluster")
+        tunnel.script("pass*")
+        self.assertEqual(self.write(driver), ["own"])
 
     @each_library
     def test_a_rebuilt_cluster_is_followed_only_when_no_seed_has_the_old_one(self):
@@ -137,13 +134,12 @@ class TwoClusters(unittest.TestCase):
         self.assertEqual(self.write(driver), ["other"])
 
     @each_library
-    def test_an_older_node_at_the_address_of_a_seed_gets_no_write(self):
-        moved, kept = self.address(self.own), self.address(self.own)
-        driver = self.driver(moved, kept, discover=False)
-        moved.lead_to(self.other, older=True)
-        kept.script("refuse", only="PUT")  # so that the client tries the other
+    def test_a_new_connection_needs_no_lookup(self):
+        seed = self.address(self.own)
+        driver = self.driver(seed, discover=False)
+        seed.lead_to(self.own)
         self.assertEqual(self.write(driver), ["own"])
-        self.assertIn("wrong_cluster", driver.log)
+        self.assertNotIn("/v1/ring", driver.log)
 
     @each_library
     def test_a_seed_may_be_a_proxy_that_blocks_the_ring(self):
@@ -158,34 +154,30 @@ class TwoClusters(unittest.TestCase):
                 self.assertEqual(self.write(driver), [node.name], action)
 
     @each_library
-    def test_a_dropped_lookup_is_remembered_only_after_a_request_has_succeeded(self):
+    def test_discovery_pauses_behind_a_proxy_that_drops_it_twice(self):
         seed = self.address(self.own)
         seed.ring_action = "lose"
         driver = self.driver(seed)
-
-        def looks_up(action):
+        discovers = []
+        for _ in range(2):
+            time.sleep(DISCOVERY_RETRY_SECONDS)
             start = len(driver.log)
-            seed.lead_to(self.own)
-            seed.script(action)
-            seconds, holders = (60, ["own"]) if action == "pass" else (0.3, [])
-            self.assertEqual(self.write(driver, seconds=seconds), holders)
-            return "/v1/ring" in driver.log[start:]
-        self.assertEqual([looks_up(each) for each in ("refuse*", "pass", "pass")], [True, True, False])
+            self.assertEqual(self.write(driver), ["own"])
+            discovers.append("/v1/ring" in driver.log[start:])
+        self.assertEqual(discovers, [True, False])
 
     @each_library
-    def test_a_seed_that_has_shown_another_cluster_gets_no_write_until_it_shows_the_own_one(self):
+    def test_another_cluster_at_the_address_of_a_seed_gets_no_write(self):
         moved, kept = self.address(self.own), self.address(self.own)
         driver = self.driver(moved, kept, discover=False)
-        moved.lead_to(self.other, older=True)
-        kept.script("refuse", only="PUT")  # so that the client tries the other
-        self.assertEqual(self.write(driver), ["own"])
-        for moved.ring_action in "lose", "block", "forbid":
-            kept.script("refuse", only="PUT")
+        moved.lead_to(self.other)
+        for moved.ring_action in None, "lose", "block", "forbid":
+            kept.script("refuse", only="PUT")  # so that the client tries the other
             self.assertEqual(self.write(driver), ["own"], moved.ring_action)
+        self.assertIn("wrong_cluster", driver.log)
         kept.script("refuse*", only="PUT")
-        for moved.ring_action in None, "lose":
-            moved.lead_to(self.own)
-            self.assertEqual(self.write(driver), ["own"], moved.ring_action)
+        moved.lead_to(self.own)
+        self.assertEqual(self.write(driver), ["own"])
 
     @each_library
     def test_interim_responses_are_passed_over_and_keep_the_connection(self):
@@ -234,13 +226,12 @@ class TwoClusters(unittest.TestCase):
 
     @each_library
     def test_an_uncertain_write_is_not_repeated_in_a_rebuilt_cluster(self):
-        for older in False, True:
-            seed = self.address(self.own, older=older)
-            driver = self.driver(seed)
-            seed.after_write = lambda: seed.lead_to(self.other, older)
-            self.assertEqual((self.write(driver), self.result), (["own"], "unknown cluster_changed"))
-            seed.after_write = lambda: None
-            self.assertEqual(self.write(driver), ["other"])
+        seed = self.address(self.own)
+        driver = self.driver(seed)
+        seed.after_write = lambda: seed.lead_to(self.other)
+        self.assertEqual((self.write(driver), self.result), (["own"], "unknown cluster_changed"))
+        seed.after_write = lambda: None
+        self.assertEqual(self.write(driver), ["other"])
 
     @each_library
     def test_a_member_that_hangs_fails_no_call(self):

@@ -11,9 +11,7 @@ import ssl
 import subprocess
 import tempfile
 import threading
-import time
 import unittest
-import unittest.mock
 import zlib
 
 from python_client import ouro
@@ -61,16 +59,12 @@ def server(response, piece, tls=None):
 
 
 class Gateway(http.server.BaseHTTPRequestHandler):
-    """Accepts each write after an unsolicited 100 Continue, closes its connection, and ignores /v1/ring."""
+    """Accepts each write after an unsolicited 100 Continue, and closes its connection."""
 
     protocol_version = "HTTP/1.1"
 
     def log_message(self, *arguments):
         pass
-
-    def do_GET(self):
-        self.server.lookups += 1
-        self.rfile.read(1)  # until the client gives up
 
     def do_PUT(self):
         self.wfile.write(CONTINUE)
@@ -162,7 +156,7 @@ class Responses(unittest.TestCase):
 class Gateways(unittest.TestCase):
     def setUp(self):
         self.gateway = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Gateway)
-        self.gateway.lookups, self.address = 0, f"127.0.0.1:{self.gateway.server_port}"
+        self.address = f"127.0.0.1:{self.gateway.server_port}"
         threading.Thread(target=self.gateway.serve_forever, args=[0.05]).start()
         self.addCleanup(self.gateway.server_close)
         self.addCleanup(self.gateway.shutdown)
@@ -170,23 +164,6 @@ class Gateways(unittest.TestCase):
     def test_an_upload_continues_after_an_interim_response(self):
         for client in (blocking, with_asyncio):
             self.assertEqual(client(self.address, lambda bucket: bucket.put("k", bytes(32 << 20))).etag, "1")
-
-    def test_an_ignored_lookup_is_tried_again_after_a_minute(self):
-        now, lookups = time.monotonic, []
-        with ouro.Client(self.address, discover=False) as client:
-            for seconds in 0, 0, 30, 61:
-                with unittest.mock.patch("time.monotonic", lambda: now() + seconds):
-                    client.bucket("b").put("k", "v")
-                lookups.append(self.gateway.lookups)
-        self.assertEqual(lookups, [0, 1, 1, 2])
-
-    def test_a_caller_that_gives_up_before_an_ignored_lookup_ends_gets_through(self):
-        async def put_twice(bucket):
-            await bucket.put("k", "v")
-            for _ in range(20):
-                with contextlib.suppress(asyncio.TimeoutError):
-                    return await asyncio.wait_for(bucket.put("k", "v"), 0.5)
-        self.assertIsNotNone(with_asyncio(self.address, put_twice))
 
 
 class HungNodes(unittest.TestCase):

@@ -121,7 +121,7 @@ TEST_CASE("several clients create one bucket, and a configured bucket is not cha
 TEST_CASE("a handle with a timeout of its own gives up on a silent node, and keeps its fence") {
   const Client client = Client::open(proxy_options()).value();
   Lock lock = Lock::acquire(client.bucket("strong"), "hurried", {.ttl = 300s}).value();
-  const Bucket hurried = client.bucket("strong").with_timeout(2s);  // includes a verification
+  const Bucket hurried = client.bucket("strong").with_timeout(2s);
   script("hang*");
   const auto start = std::chrono::steady_clock::now();
   CHECK(verdict(hurried.get("k")) == "not applied: timeout");

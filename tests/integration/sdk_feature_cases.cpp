@@ -41,7 +41,8 @@ TEST_CASE("an expiry is parsed to the millisecond, and other text is a bad respo
   CHECK(parse_expiry("2100-01-01T00:00:02.034Z").value().value().time_since_epoch().count() ==
         4'102'444'802'034);
   CHECK(!parse_expiry("").value());
-  for (const char* const text : {"soon", "2100-01-01T00:00:02.", "2100-01-01T00:00:02.0x4Z"})
+  for (const char* const text : {"soon", "2100-01-01T00:00:02.", "2100-01-01T00:00:02.0x4Z",
+                                 "2100-01-01T00:00:02.034Zx", "2100-02-30T00:00:02.034Z"})
     CHECK(verdict(parse_expiry(text)) == "not applied: bad_response");
 }
 
@@ -94,16 +95,6 @@ TEST_CASE("a reconnecting watch outlasts an outage, but not a denial") {
   script("forbid*");
   CHECK(verdict(watch.next(5s)) == "not applied: forbidden");
   script("pass*");
-}
-
-TEST_CASE("a first copy does without marks if a node rejects them, unless they were requested") {
-  const Bucket bucket = proxied("eventual");
-  bucket.put("unmarked/k", "v").value();
-  script("invalid", "GET /v1/watch");
-  Watch copy = bucket.watch({.prefix = "unmarked/", .since = "0"}).value();
-  CHECK(copy.next(60s).value().value().key == "unmarked/k");
-  script("invalid", "GET /v1/watch");
-  CHECK(verdict(bucket.watch({.since = "0", .marks = true})) == "not applied: invalid_argument");
 }
 
 TEST_CASE("a get returns metadata that is too large for headers") {

@@ -79,19 +79,14 @@ TEST_CASE("a client that reaches no member stays with its seed, and probes ever 
   CHECK(routed.router.preferred().at(0).host == "balancer");
 }
 
-TEST_CASE("only a seed decides the cluster, and an older node matches without a founding") {
+TEST_CASE("only a seed decides the cluster, and another founding is another cluster") {
   ClusterIdentity identity;
   CHECK_FALSE(identity.observe("b.1", 0, false));
-  CHECK_FALSE(identity.current().needs_verification(true));
-  CHECK(identity.observe("a", 0, true));
-  CHECK(identity.current().needs_verification(true));
+  CHECK(identity.observe("a.1", 0, true));
   CHECK(identity.observe("a.1", 0, false));
-  CHECK(identity.observe("a", 0, false));
-  for (const char* const other : {"a.2", "b.1", "b", ""})
+  for (const char* const other : {"a.2", "b.1", "a", ""})
     CHECK_FALSE(identity.observe(other, 0, true));
   CHECK(identity.current().id == "a.1");
-  CHECK(identity.current().needs_verification(true));
-  CHECK(identity.current().needs_verification(false));
 }
 
 TEST_CASE("a late response does not lead back to a cluster that the client has left") {
@@ -101,22 +96,6 @@ TEST_CASE("a late response does not lead back to a cluster that the client has l
   CHECK_FALSE(identity.observe("a.1", 0, true));
   CHECK(identity.observe("a.2", 1, true));
   CHECK_FALSE(identity.leave(0));
-}
-
-TEST_CASE("a seed is blocked for a minute, unless it has shown another cluster") {
-  ClusterIdentity identity;
-  const TimePoint now;
-  identity.report_blocked("a", now);
-  CHECK(identity.is_blocked("a", now + 59s));
-  CHECK_FALSE(identity.is_blocked("a", now + 60s));
-  CHECK_FALSE(identity.is_blocked("b", now));
-  identity.report_lookup("a", 0, false);
-  identity.report_blocked("a", now);
-  CHECK_FALSE(identity.is_blocked("a", now));
-  CHECK(identity.is_foreign("a"));
-  CHECK(identity.leave(0));
-  identity.report_lookup("a", 0, false);
-  CHECK_FALSE(identity.is_foreign("a"));
 }
 
 TEST_CASE("a routed attempt leaves time for the node in use") {

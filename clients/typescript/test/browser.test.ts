@@ -80,7 +80,7 @@ test('a page of an allowed origin discovers the nodes, and outlives one', async 
   expect(await client.evaluate(exercise, 2000)).toEqual(EXERCISED);
 });
 
-test('a page works behind the CORS rules of release 0.5.0', async () => {
+test('a page works behind CORS rules that forbid Ouro-Cluster', async () => {
   const { page } = await openPage();
   const gateway = await serveWithCors(() => false, forward);
   const client = await page.evaluateHandle((node) => new library.Client(node), gateway);
@@ -105,7 +105,6 @@ async function writerIn(page: Page, ...seeds: FakeNode[]) {
 const WITHOUT_HEADER: [string, FakeNodeOptions][] = [
   ['CORS rules forbid Ouro-Cluster', { allowsHeader: () => false }],
   ['CORS rules allow Ouro-Cluster only for the ring', { allowsHeader: (path) => path === '/v1/ring' }],
-  ['the nodes are older than Ouro-Cluster', { allowsHeader: () => false, isOlder: true }],
 ];
 
 test('a page names its cluster where CORS rules allow that, and then needs no lookups', async () => {

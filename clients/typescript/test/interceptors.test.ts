@@ -30,7 +30,7 @@ const INTERCEPTORS = {
   'a global dispatcher': `const undici = require('undici'); undici.setGlobalDispatcher(new undici.ProxyAgent(other));`,
 };
 
-test.each(Object.entries(INTERCEPTORS))('requests reach only the verified node beside %s', async (name, install) => {
+test.each(Object.entries(INTERCEPTORS))('requests reach only the given node beside %s', async (name, install) => {
   const strayRequests: unknown[] = [];
   const other = await serve((request, response) => {
     strayRequests.push(request.url);
@@ -52,7 +52,7 @@ test.each(Object.entries(INTERCEPTORS))('requests reach only the verified node b
   }
 });
 
-test('without WebAssembly, requests reach the verified node or are not sent', async () => {
+test('without WebAssembly, requests reach the given node or are not sent', async () => {
   const strayRequests: unknown[] = [];
   const other = await serve((request, response) => {
     strayRequests.push(request.url);

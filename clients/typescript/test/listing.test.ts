@@ -121,12 +121,6 @@ test('a watch from a time has old values, and only one with marks gets them', as
   expect(await bucket.history()).toMatchObject({ cutShort: false, shards: [{ shard: 0 }] });
 });
 
-test('a first copy does without marks on a node that rejects them', async () => {
-  const proxy = await scripted([refuse(400, 'invalid_argument'), respond(200, { events: [], cursor: 'c' })]);
-  expect((await proxy.client.bucket('any').watch({ since: '0' })).cursor).toBe('c');
-  expect(proxy.requests.map(({ url }) => url!.includes('marks=1'))).toEqual([true, false]);
-});
-
 test('a watch that reconnects outlasts an outage, but not its cursor', async () => {
   const outage = refuse(503, 'quorum_not_met', { retryable: false });
   const proxy = await scripted([respond(200, { events: [], cursor: 'c' }), outage, refuse(410, 'cursor_too_old')]);

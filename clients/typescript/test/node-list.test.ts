@@ -8,7 +8,8 @@ const members = names.map((name) => ({ name, http: `http://${name}`, region: nam
 
 function seenFrom(node: string, downRegion?: string) {
   const nodes = members.map((each) => ({ ...each, arcs: 1, reachable: each.region !== downRegion }));
-  return topologyOf({ nodes }, { node, headers: new Headers(), sentAt: 0 });
+  const headers = new Headers({ 'Ouro-Region': members.find(({ http }) => http === node)!.region });
+  return topologyOf({ nodes }, { node, headers, sentAt: 0 });
 }
 
 test.each([

@@ -1,6 +1,5 @@
 import { expect, test, vi } from 'vitest';
 import { Op, type Bucket } from '../src/index.js';
-import { Client } from '../src/node/index.js';
 import {
   client,
   forward,
@@ -11,7 +10,6 @@ import {
   refuse,
   respond,
   scripted,
-  serve,
   times,
   unknownOutcome,
 } from './support/helpers.js';
@@ -143,16 +141,4 @@ test('each warning of a node is logged once as text, and a logger that throws fa
   for (const index of headers.keys()) await proxy.client.bucket('lww').put(`warned/${index}`, 'v');
   expect(warn.mock.calls.slice(0, 3)).toEqual([['a?%'], ['%FF'], ['b, c']]);
   expect(warn.mock.calls.slice(100)).toEqual([['further warnings are not shown']]);
-});
-
-test('a caller that gives up before an ignored lookup ends gets through', async () => {
-  const gateway = await serve((incoming, outgoing) => {
-    if (incoming.url === '/v1/ring') return;
-    incoming.headers.connection = 'close';
-    forward(incoming, outgoing);
-  });
-  using behind = new Client(gateway, { discover: false });
-  await behind.bucket('lww').put('ignored', 'v');
-  const get = () => behind.bucket('lww').get('ignored', { signal: AbortSignal.timeout(500) });
-  await expect.poll(get).toHaveProperty('etag');
 });

@@ -44,11 +44,9 @@ std::string sorted_urls(const std::vector<client::Endpoint>& nodes) {
   return text;
 }
 
-/// For nodes of release 0.4.0, which do not state their region.
-std::string infer_region(const Topology& topology) {
-  if (const ClusterMember* const member = topology.member_at(topology.source))
-    return member->region;
-  return topology.members.empty() || topology.has_regions() ? "" : topology.members.front().region;
+/// The request was sent, and got no response.
+bool is_dropped(const Error& error) {
+  return error.code == ErrorCode::timeout || error.code == ErrorCode::connection_lost;
 }
 
 }  // namespace
@@ -77,7 +75,6 @@ Result<Discovery::Sample> Discovery::sample(const Call& call, const client::Endp
   if (!topology) return Error{ErrorCode::denied, topology.error().message};
   topology->source = node;
   topology->region = response->field("Ouro-Region");
-  if (topology->region.empty()) topology->region = infer_region(*topology);
   topology->read_only = is_read_only(*response);
   topology->may_route = response->field("Ouro-Routes") == "allowed";
   return Sample{*std::move(topology), time};
@@ -165,7 +162,7 @@ std::optional<client::Endpoint> Discovery::route(const Call& call) {
 }
 
 void Discovery::report_response(const Call& call, const client::Endpoint& node,
-                                const net::HttpClientResponse& response, bool serves_ring) {
+                                const net::HttpClientResponse& response) {
   if (!options_.discover) return;
   const TimePoint now = std::chrono::steady_clock::now();
   // A rejection does not say whether the node is read-only.
@@ -175,15 +172,24 @@ void Discovery::report_response(const Call& call, const client::Endpoint& node,
     router_.report_response(node, is_read_only(response), now);
   }
   if (call.route.kind == Route::Kind::change) router_.report_change(now);
-  if (call.urgent || !serves_ring) return;
+  if (call.urgent) return;
   if (pool_.claim_discovery(now, discovery_retry_interval)) {
-    if (const Result<Sample> latest = sample(call, node, discovery_timeout))
-      adopt(*latest);
-    else if (latest.error().code == ErrorCode::not_found)
-      call.report_wrong_cluster(node);
+    refresh_members(call, node);
   } else if (served && options_.routing && call.route.has_key() && router_.has_choice()) {
     refresh_table(call, node, response);
   }
+}
+
+void Discovery::refresh_members(const Call& call, const client::Endpoint& node) {
+  const Result<Sample> latest = sample(call, node, discovery_timeout);
+  const bool dropped = !latest && is_dropped(latest.error());
+  const bool was_dropped = was_dropped_.exchange(dropped);
+  if (latest)
+    adopt(*latest);
+  else if (latest.error().code == ErrorCode::not_found)
+    call.report_wrong_cluster(node);
+  else if (was_dropped && dropped)  // a proxy seems to drop the path, and each try delays a call
+    pool_.schedule_discovery(std::chrono::steady_clock::now() + discovery_interval);
 }
 
 void Discovery::refresh_table(const Call& call, const client::Endpoint& node,
@@ -209,7 +215,7 @@ bool Discovery::seeds_have_changed_cluster(const Call& call) const {
     if (seen) return false;
     const ErrorCode code = seen.error().code;
     const bool rejected = code == ErrorCode::denied || code == ErrorCode::corruption;
-    if (rejected || code == ErrorCode::timeout || code == ErrorCode::connection_lost) {
+    if (rejected || is_dropped(seen.error())) {
       const auto probed = call.get(seed, cluster_probe_path, discovery_timeout);
       if (probed && is_wrong_cluster(*probed))
         ++changed;

@@ -46,10 +46,9 @@ class Discovery {
   void bootstrap(const Call& call);
   /// The node for the call's first attempt. Nothing leaves the choice to the pool.
   std::optional<client::Endpoint> route(const Call& call);
-  /// After the call's final response. Refreshes the members or the bucket's table if that is due,
-  /// and if the node `serves_ring`.
+  /// After the call's final response. Refreshes the members or the bucket's table if that is due.
   void report_response(const Call& call, const client::Endpoint& node,
-                       const net::HttpClientResponse& response, bool serves_ring);
+                       const net::HttpClientResponse& response);
   void report_failure(const client::Endpoint& node);
   Milliseconds round_trip() const { return round_trip_; }
 
@@ -72,6 +71,7 @@ class Discovery {
                                Milliseconds timeout);
   Sample nearest_seed(const Call& call, const Sample& first) const;
   void adopt(const Sample& latest);
+  void refresh_members(const Call& call, const client::Endpoint& node);
   void refresh_table(const Call& call, const client::Endpoint& node,
                      const net::HttpClientResponse& response);
 
@@ -81,6 +81,7 @@ class Discovery {
   RoutingTables tables_;
   Limiter bootstrap_turn_{1};
   std::atomic<bool> bootstrapped_;
+  std::atomic<bool> was_dropped_ = false;                 // the last refresh of the members
   std::atomic<Milliseconds> round_trip_{Milliseconds()};  // of the last discovery
 };
 

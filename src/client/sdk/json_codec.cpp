@@ -215,9 +215,7 @@ ErrorDocument decode_error(unsigned status, std::string_view body) {
 
 Outcome<Topology> decode_topology(std::string_view body) {
   return decode<Topology>(body, [](const Json& object) {
-    Topology topology{text_of(object, "cluster")};
-    if (const std::string founding = text_of(object, "founding"); !founding.empty())
-      topology.cluster.append(1, '.').append(founding);
+    Topology topology{text_of(object, "cluster") + '.' + text_of(object, "founding")};
     for (const Json& node : array_of(object, "nodes"))
       if (const auto parsed = client::parse_endpoints(text_of(node, "http")))
         topology.members.push_back({parsed->front(), text_of(node, "name"),

@@ -33,8 +33,6 @@ class NodePool {
   struct Connection {
     ProcessLocal<net::HttpClient> http{};
     std::uint64_t generation = 0;
-    /// The generation of the ClusterIdentity that the other end has shown.
-    std::optional<std::uint64_t> verified{};
   };
 
   /// `seeds` is not empty. Its first node is used first. All nodes together keep at most twice

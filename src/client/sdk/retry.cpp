@@ -69,20 +69,6 @@ Milliseconds routed_attempt_limit(Milliseconds call_timeout, bool reads_key,
   return std::max(limit, Milliseconds(1));
 }
 
-LookupResult classify_lookup(const std::optional<FailedAttempt>& failed, bool timed_out) {
-  if (!failed) return LookupResult::verified;
-  const Failure& failure = failed->failure;
-  if (failure.code == "bad_response") return LookupResult::rejected;
-  if (failure.status == 401 || failure.status == 403) return LookupResult::denied;
-  const bool dropped = failure.code == "connection_lost" || failure.code == "timeout" ||
-                       (failure.code == "unreachable" && timed_out);
-  return dropped && failure.status == 0 ? LookupResult::dropped : LookupResult::failed;
-}
-
-Milliseconds seed_lookup_limit(Milliseconds attempt_timeout) {
-  return std::clamp(attempt_timeout / 2, Milliseconds(1), Milliseconds(1000));
-}
-
 Failure invalid_call(std::string message) {
   return {Failure::Kind::not_applied, "invalid_argument", std::move(message)};
 }

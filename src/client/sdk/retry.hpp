@@ -7,7 +7,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <optional>
 #include <string>
 
 namespace ouro::sdk {
@@ -59,15 +58,6 @@ Milliseconds backoff_limit(unsigned failures);
 /// leaves time for that node. The read of a key is cheap to repeat, and gives up sooner.
 Milliseconds routed_attempt_limit(Milliseconds call_timeout, bool reads_key,
                                   Milliseconds round_trip);
-
-/// How the lookup of /v1/ring before a request has ended. A seed may be a proxy that rejects or
-/// drops it. A node that denies it denies the request too.
-enum class LookupResult : std::uint8_t { verified, rejected, dropped, denied, failed };
-/// `timed_out`: the lookup has used all of its time.
-LookupResult classify_lookup(const std::optional<FailedAttempt>& failed, bool timed_out);
-
-/// The time for the lookup at a seed. It leaves time for the request, in case a proxy ignores it.
-Milliseconds seed_lookup_limit(Milliseconds attempt_timeout);
 
 /// A failure that the client finds before it sends anything.
 Failure invalid_call(std::string message);

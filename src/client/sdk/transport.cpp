@@ -61,7 +61,7 @@ Failure cluster_changed() {
           "not carry over"};
 }
 
-/// What a node that ignores Ouro-Cluster should have responded.
+/// What a node of another cluster responds, for a request that could not name the client's own.
 net::HttpClientResponse wrong_cluster_response() {
   return {421,
           {},
@@ -203,9 +203,7 @@ Outcome<Response> Transport::send(Request request) {
     auto& [response, failed] = latest;
     if (!failed || failed->retry == FailedAttempt::Retry::never) {
       shared_->pool.report_success();
-      if (response)
-        shared_->discovery.report_response(call, node, *response,
-                                           !shared_->identity.is_blocked(node.url(), sent));
+      if (response) shared_->discovery.report_response(call, node, *response);
     }
     if (!failed) {
       key.finish();
@@ -316,7 +314,6 @@ Result<client::Answer> Transport::try_nodes(const Request& request, std::size_t 
 
 Result<client::Answer> Transport::try_node(const client::Endpoint& node, const Request& request) {
   Plan plan{node, timeout_with_grace(request), request.reconnect};
-  plan.looks_up_cluster = false;
   if (nodes().size() > 1) plan.cluster = shared_->identity.current();
   Result<net::HttpClientResponse> response = attempt(plan, request).response;
   if (!response) return response.error();
@@ -354,57 +351,28 @@ void Transport::report_failure(const client::Endpoint& node, const Failure& fail
 
 Transport::Attempt Transport::attempt(const Plan& plan, const Request& request) {
   NodePool::Connection connection = shared_->pool.take_connection(plan.node, plan.reconnect);
-  Attempt result = exchange_verified(connection, plan, request);
-  if (result.response) report_warnings(*result.response, shared_->warnings, options().log);
-  if (result.response && request.keep_alive &&
-      !(result.failed && needs_reconnect(result.failed->failure, request.long_poll)))
-    shared_->pool.return_connection(plan.node, std::move(connection));
-  return result;
-}
-
-Transport::Attempt Transport::exchange_verified(NodePool::Connection& connection, const Plan& plan,
-                                                const Request& request) {
-  const bool is_seed = shared_->pool.is_seed(plan.node);
-  if (!plan.cluster || !plan.looks_up_cluster || request.target == topology_path ||
-      !plan.cluster->needs_verification(is_seed))
-    return exchange(connection, plan, request, true);
-  if (connection.verified == plan.cluster->generation && connection.http->is_connected())
-    return exchange(connection, plan, request, false);
-  const std::string url = plan.node.url();
   const TimePoint start = std::chrono::steady_clock::now();
-  if (shared_->identity.is_blocked(url, start)) return exchange(connection, plan, request, true);
-
-  const Request lookup{
-      .target = topology_path, .sends_timeout = false, .cancelled = request.cancelled};
-  Plan brief = plan;
-  if (is_seed) brief.timeout = seed_lookup_limit(plan.timeout);
-  Attempt verification = exchange(connection, brief, lookup, true);
-  std::optional<FailedAttempt>& failed = verification.failed;
-  // By the time, because a connection attempt that times out has the error of a refused one.
-  const bool timed_out = std::chrono::steady_clock::now() - start >= brief.timeout * 9 / 10;
-  const LookupResult seen = classify_lookup(failed, timed_out);
-  const bool may_go_on = is_seed && seen != LookupResult::failed &&
-                         !shared_->identity.is_foreign(url) &&
-                         !(request.cancelled && request.cancelled());
-  if (failed && !may_go_on) {
-    failed->failure.kind = Failure::Kind::not_applied;
-    // The rejection may come from another cluster.
-    if (failed->retry == FailedAttempt::Retry::never)
-      failed->retry = FailedAttempt::Retry::elsewhere;
-    return verification;
+  Result<net::HttpClientResponse> response = exchange(*connection.http, plan, request);
+  std::optional<FailedAttempt> failed = failure_of_attempt(response, request);
+  if (options().log) {
+    const auto time = std::chrono::round<Milliseconds>(std::chrono::steady_clock::now() - start);
+    log(LogLevel::debug, request.method + " " + plan.node.url() + path_of(request) + ": " +
+                             (response ? std::to_string(response->status) : failed->failure.code) +
+                             " in " + std::to_string(time.count()) + " ms");
   }
-  // A seed may be a proxy that closes every connection after one response.
-  Attempt result = exchange(connection, plan, request, is_seed && !connection.http->is_connected());
-  if (seen == LookupResult::rejected) connection.verified = plan.cluster->generation;
-  if (seen == LookupResult::dropped && result.response &&
-      (!result.failed || result.failed->retry == FailedAttempt::Retry::never))
-    shared_->identity.report_blocked(url, std::chrono::steady_clock::now());
-  return result;
+  if (response) report_warnings(*response, shared_->warnings, options().log);
+  if (response && request.keep_alive &&
+      !(failed && needs_reconnect(failed->failure, request.long_poll)))
+    shared_->pool.return_connection(plan.node, std::move(connection));
+  return {std::move(response), std::move(failed)};
 }
 
-Transport::Attempt Transport::exchange(NodePool::Connection& connection, const Plan& plan,
-                                       const Request& request, bool may_connect) {
+Result<net::HttpClientResponse> Transport::exchange(net::HttpClient& connection, const Plan& plan,
+                                                    const Request& request) {
   const client::Endpoint& node = plan.node;
+  const bool learns_cluster = plan.cluster && plan.cluster->id.empty();
+  // Only a seed decides the cluster. Any other node is a member of the one that was just left.
+  if (learns_cluster && !shared_->pool.is_seed(node)) return wrong_cluster_response();
   const Milliseconds timeout = plan.timeout;
   net::HttpClientRequest http = request_to(node);
   http.method = request.method;
@@ -414,10 +382,8 @@ Transport::Attempt Transport::exchange(NodePool::Connection& connection, const P
     add_parameter(http.target, "timeout", std::to_string(timeout.count() - timeout.count() / 5));
   http.fields = headers_of(request);
   if (plan.cluster)
-    http.fields.emplace_back("Ouro-Cluster", plan.cluster->id.empty() ? "*" : plan.cluster->id);
+    http.fields.emplace_back("Ouro-Cluster", learns_cluster ? "*" : plan.cluster->id);
   http.body = request.body;
-  http.may_connect = may_connect;
-  if (may_connect) connection.verified.reset();
   http.timeout = timeout + request.hold;
   // The short limit is for a member that hangs. A download that progresses gets the usual time.
   if (plan.rerouted && request.method == "GET") {
@@ -428,48 +394,26 @@ Transport::Attempt Transport::exchange(NodePool::Connection& connection, const P
   http.response_body_max = response_size_max;
   http.cancelled = request.cancelled;
   const TimePoint start = std::chrono::steady_clock::now();
-  Result<net::HttpClientResponse> response = send_with_token(*connection.http, std::move(http));
-  if (response && plan.cluster)
-    response = observe_cluster(connection, plan, request, *std::move(response));
+  Result<net::HttpClientResponse> response = send_with_token(connection, std::move(http));
+  if (response && learns_cluster)
+    shared_->identity.observe(response->field("Ouro-Cluster"), plan.cluster->generation, true);
   if (response) shared_->sessions.observe(response->field("Ouro-Time"), start);
   if (response && node.tls) shared_->tls_files_worked = true;
   // Files that worked before are being renewed: one is missing, or the key is still the old one.
   if (!response && shared_->tls_files_worked && net::is_tls_file_error(response.error()))
     response = Error{ErrorCode::unreachable, response.error().message};
-  std::optional<FailedAttempt> failed = failure_of_attempt(response, request);
-  if (options().log) {
-    const auto time = std::chrono::round<Milliseconds>(std::chrono::steady_clock::now() - start);
-    log(LogLevel::debug, request.method + " " + node.url() + path_of(request) + ": " +
-                             (response ? std::to_string(response->status) : failed->failure.code) +
-                             " in " + std::to_string(time.count()) + " ms");
-  }
-  return {std::move(response), std::move(failed)};
+  return response;
 }
 
-Result<net::HttpClientResponse> Transport::observe_cluster(NodePool::Connection& connection,
-                                                           const Plan& plan, const Request& request,
-                                                           net::HttpClientResponse response) {
-  const auto& [id, generation] = plan.cluster.value();
-  ClusterIdentity& identity = shared_->identity;
-  const bool is_seed = shared_->pool.is_seed(plan.node);
-  if (!plan.looks_up_cluster || request.target != topology_path) {
-    const std::string_view seen = response.field("Ouro-Cluster");
-    if (id.empty() && !seen.empty() && identity.observe(seen, generation, is_seed))
-      connection.verified = generation;
-    return response;
-  }
-  bool is_own = false;
-  if (response.status <= 300) {
-    const Outcome<Topology> topology = decode_topology(response.body);
-    if (!topology) return Error{ErrorCode::corruption, topology.error().message};
-    is_own = identity.observe(topology->cluster, generation, is_seed);
-  } else if (decode_error(response.status, response.body).code != "wrong_cluster") {
-    return response;
-  }
-  if (is_seed) identity.report_lookup(plan.node.url(), generation, is_own);
-  if (is_own) connection.verified = generation;
-  if (!is_own && response.status <= 300) return wrong_cluster_response();
-  return response;
+Result<net::HttpClientResponse> Transport::verify_ring(const Plan& plan,
+                                                       net::HttpClientResponse ring) {
+  if (ring.status > 300) return ring;
+  const Outcome<Topology> topology = decode_topology(ring.body);
+  if (!topology) return Error{ErrorCode::corruption, topology.error().message};
+  const bool is_own = shared_->identity.observe(topology->cluster, plan.cluster.value().generation,
+                                                shared_->pool.is_seed(plan.node));
+  if (!is_own) return wrong_cluster_response();
+  return ring;
 }
 
 Result<net::HttpClientResponse> Transport::send_with_token(net::HttpClient& connection,
@@ -485,8 +429,6 @@ Result<net::HttpClientResponse> Transport::send_with_token(net::HttpClient& conn
         http.host + " rejected the token; trying another one from the token file");
     token = *std::move(other);
     http.fields.back().second = "Bearer " + token;
-    // The verified node has responded just now, and closes a connection whose body it did not read.
-    http.may_connect = true;
     response = connection.send(http);
   }
   if (response && (response->status <= 300 || response->status == 404))
@@ -503,7 +445,9 @@ Discovery::Call Transport::discovery_call(const Request& request, TimePoint dead
         .node = node,
         .timeout = std::min({limit, attempt_timeout(), request.timeout.value_or(limit)}),
         .cluster = shared_->identity.current()};
-    return attempt(plan, lookup).response;
+    Result<net::HttpClientResponse> response = attempt(plan, lookup).response;
+    if (!response || lookup.target != topology_path) return response;
+    return verify_ring(plan, *std::move(response));
   };
   const auto follow = [this, &request](const client::Endpoint& node) {
     follow_seeds(node, discovery_call(request, {}));

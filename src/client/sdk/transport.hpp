@@ -190,7 +190,6 @@ class Transport {
     bool reconnect = false;
     bool rerouted = false;  ///< Without routing, it would have gone to another node.
     std::optional<ClusterIdentity::Snapshot> cluster{};  ///< Absent: any cluster will do.
-    bool looks_up_cluster = true;  ///< Otherwise only the header Ouro-Cluster checks it.
   };
 
   /// What the attempts of one send() have left behind.
@@ -209,15 +208,11 @@ class Transport {
   bool pause_for_retry(const Request& request, const Attempt& last, const Progress& progress,
                        TimePoint deadline) const;
   Attempt attempt(const Plan& plan, const Request& request);
-  /// One request on `connection`, and before it the verification of the cluster if that is needed.
-  Attempt exchange_verified(NodePool::Connection& connection, const Plan& plan,
-                            const Request& request);
-  Attempt exchange(NodePool::Connection& connection, const Plan& plan, const Request& request,
-                   bool may_connect);
-  /// Takes the cluster that `response` shows. A ring that is not the client's becomes a failure.
-  Result<net::HttpClientResponse> observe_cluster(NodePool::Connection& connection,
-                                                  const Plan& plan, const Request& request,
-                                                  net::HttpClientResponse response);
+  Result<net::HttpClientResponse> exchange(net::HttpClient& connection, const Plan& plan,
+                                           const Request& request);
+  /// Takes the cluster of a response to topology_path. Discovery must not adopt another one, which
+  /// may have responded before the client knew its own, so that becomes wrong_cluster.
+  Result<net::HttpClientResponse> verify_ring(const Plan& plan, net::HttpClientResponse ring);
   /// After `node` has turned out to be in another cluster: leaves the client's own, if it is gone.
   void follow_seeds(const client::Endpoint& node, const Discovery::Call& call);
   /// Waits for the request's turn. Nothing if the deadline passes first.

@@ -80,9 +80,6 @@ Outcome<void> Watch::poll(Milliseconds wait) {
   request.cancelled = [this] { return closed(); };
   const Outcome<Response> response = transport_->send(request);
   if (closed()) return watch_closed();
-  // Nodes before 0.6.0 reject marks.
-  if (!response && response.error().status == 400 && !marks_ && std::exchange(copying_, false))
-    return poll(wait);
   if (!response) return response.error();
   Outcome<WatchPage> page = decode_watch_page(response->body);
   if (!page) return page.error();

@@ -15,7 +15,6 @@ DROP_INTERVAL_SECONDS = 5  # an overloaded node times out too, and must not get 
 class Connection:
     stream: Stream
     generation: int
-    verified: int | None = None  # the generation of the ClusterIdentity that the other end has shown
     idle_seconds: int = 0  # how long it may be idle; 0 if it cannot take another request
     idle_since: float = 0  # wall time, because the monotonic clock stops while the machine is suspended
 

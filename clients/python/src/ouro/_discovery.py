@@ -78,6 +78,7 @@ class Discovery:
         """Forgets the members, the home region and the routing tables."""
         self._router = Router(self._nodes.seeds, self._region)
         self._tables = RoutingTables()
+        self._was_dropped = False  # the last refresh of the members
         self._nodes.reset()
         self._bootstrapped = len(self._nodes.seeds) == 1 and not self._region
 
@@ -105,21 +106,17 @@ class Discovery:
         await self._runtime.shield(self._probe(call, node), PROBE_WAIT_SECONDS)
         return node if self._router.is_verified(node) else self._router.choose(call.route, table, False, now)[0]
 
-    async def report_outcome(self, call: Call, node: Node, outcome: Response | FailedAttempt,
-                             serves_ring: bool) -> None:
+    async def report_outcome(self, call: Call, node: Node, outcome: Response | FailedAttempt) -> None:
         """After the call's final response. Refreshes the members or the bucket's table if that is due."""
         if isinstance(outcome, Response):
             self._bootstrapped = True
             self._router.report_response(node, is_read_only(outcome.headers), time.monotonic())
         if call.route.kind == "change":
             self._router.report_change(time.monotonic())
-        if call.request.urgent or not serves_ring:
+        if call.request.urgent:
             return
         if self._nodes.claim_discovery():
-            if isinstance(latest := await call.topology(node), Topology):
-                self.adopt(latest)
-            elif latest.code == "wrong_cluster":
-                await call.report_wrong_cluster(call, node)
+            await self._refresh_members(call, node)
         elif isinstance(outcome, Response) and self._routing and call.route.bucket and self._router.has_choice:
             await self._refresh_table(call, outcome)
 
@@ -178,6 +175,16 @@ class Discovery:
                 nearest = best
         # The first seed was drawn at random, which spreads the clients of a region.
         return nearest if nearest and nearest.region != first.region else first
+
+    async def _refresh_members(self, call: Call, node: Node) -> None:
+        latest = await call.topology(node)
+        was_dropped, self._was_dropped = self._was_dropped, isinstance(latest, FailedAttempt) and latest.is_dropped
+        if isinstance(latest, Topology):
+            self.adopt(latest)
+        elif latest.code == "wrong_cluster":
+            await call.report_wrong_cluster(call, node)
+        elif was_dropped and latest.is_dropped:  # a proxy seems to drop the path, and each try delays a call
+            self._nodes.postpone_discovery()
 
     async def _refresh_table(self, call: Call, after: Response) -> None:
         bucket, epoch = call.route.bucket, after.headers.get("ouro-epoch", "")

@@ -7,7 +7,7 @@ from ._runtime import Limit, Stream, StreamError
 from ._warnings import report_warning
 from ._wire import to_text
 
-HEAD_BYTES_MAX = 256 << 10  # a node of release 0.2.0 sends all metadata as headers
+HEAD_BYTES_MAX = 256 << 10  # a value's metadata comes as headers
 BODY_BYTES_MAX = 512 << 20  # a key's siblings can have 48 MiB, and JSON escapes a byte with up to six
 HEADER_NAME = re.compile(r"[-\w!#$%&'*+.^`|~]+", re.ASCII)
 CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")

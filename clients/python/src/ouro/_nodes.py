@@ -122,6 +122,9 @@ class NodeList:
             self._next_discovery = now + 5
         return due
 
+    def postpone_discovery(self) -> None:
+        self._next_discovery = time.monotonic() + 60
+
     def reset(self) -> None:
         """Forgets the discovered nodes, and makes a discovery due."""
         self.set_members(self.seeds[0], [])
@@ -133,4 +136,4 @@ class NodeList:
         known = self.known = frozenset(self.seeds + [node for node in members if is_safe_member(source, node)])
         kept = [node for node in self._nodes if node in known]
         self._nodes = kept + _shuffled(known - set(kept))
-        self._next_discovery = time.monotonic() + 60
+        self.postpone_discovery()

@@ -12,7 +12,7 @@ CLUSTER_PROBE_PATH = "/v1/kv/"
 
 def cluster_of(document: Json) -> str:
     """The cluster's id, as in the header Ouro-Cluster."""
-    return f"{document['cluster']}.{document['founding']}" if document.get("founding") else str(document["cluster"])
+    return f"{document['cluster']}.{document['founding']}"
 
 
 def is_read_only(headers: Mapping[str, str]) -> bool:
@@ -37,7 +37,7 @@ class Topology:
                                              node.get("reachable", True), node.get("arcs", 0) > 0)
             for node in document["nodes"]}
         self.regions = {member.region for member in self.members.values()}
-        self.region = headers.get("ouro-region") or self._infer_region()
+        self.region = headers.get("ouro-region", "")
         self.read_only = is_read_only(headers)
         self.may_route = headers.get("ouro-routes") == "allowed"
 
@@ -45,9 +45,3 @@ class Topology:
     def is_isolated(self) -> bool:
         """The node that responded reaches none of the others."""
         return len(self.members) > 1 >= sum([member.reachable for member in self.members.values()])
-
-    def _infer_region(self) -> str:
-        """Nodes of release 0.4.0 do not state their region."""
-        if member := self.members.get(self.source):
-            return member.region
-        return min(self.regions) if len(self.regions) == 1 else ""

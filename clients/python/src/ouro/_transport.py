@@ -164,7 +164,7 @@ class Transport:
             if isinstance(outcome, Response) or outcome.retry is Retry.NEVER:
                 self.nodes.report_success()
                 if self.discovery:
-                    await self.discovery.report_outcome(call, node, outcome, not attempt.is_lookup_blocked)
+                    await self.discovery.report_outcome(call, node, outcome)
             else:
                 self.report_failure(node, outcome, request.long_poll)
                 if outcome.code == "wrong_cluster":
@@ -190,9 +190,8 @@ class Transport:
         return attempt
 
     def _attempt_on(self, node: Node, request: Request) -> Attempt:
-        generation = self.identity.generation
-        lookups = self.identity.lookups(node, generation) if node in self.nodes.seeds else None
-        return Attempt(node, lookups, self.attempt_timeout(request.timeout), self.identity, generation, self.sessions)
+        return Attempt(node, node in self.nodes.seeds, self.attempt_timeout(request.timeout), self.identity,
+                       self.identity.generation, self.sessions)
 
     async def _look_up(self, node: Node, request: Request) -> Response | FailedAttempt:
         return await self._authenticated(self._attempt_on(node, request), request, False)

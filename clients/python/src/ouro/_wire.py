@@ -41,7 +41,7 @@ def to_text(raw: bytes) -> str:
 
 def bare_etag(etag: str) -> str:
     """Removes the quotes, and the W/ that compression adds."""
-    return etag.removeprefix("W/").strip('"')
+    return etag.removeprefix("W/").removeprefix('"').removesuffix('"')
 
 
 def encode_meta_name(name: str) -> str:

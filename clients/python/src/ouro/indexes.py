@@ -79,7 +79,6 @@ async def _wait_until_ready(transport: Transport, bucket: str, name: str, wait: 
 
 
 def index_definition(fields: Sequence[str], ignore_case: Sequence[str], **options: str | bool) -> Json:
-    """Leaves the defaults out, because older nodes reject options that they do not know."""
     given: Json = {"ignore_case": ignore_case and path_list(ignore_case), **options}
     return {"fields": path_list(fields), **{name: value for name, value in given.items() if value}}
 

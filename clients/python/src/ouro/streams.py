@@ -191,11 +191,6 @@ class AsyncWatch(AsyncIterator[Event]):
             self._closed.check()
         except Stopped:
             raise _watch_closed() from None
-        except NotApplied as error:
-            if error.status != 400 or self._marks or not self._copying:
-                raise
-            self._copying = False  # nodes before 0.6.0 reject marks
-            return await self._poll(wait)
         with request.decoding():
             page = response.json()
             events = deque(map(Event.from_json, page["events"]))

@@ -3,7 +3,7 @@ import { decodeJson, required } from '../transport/reply.js';
 import { bucketPath } from '../transport/request.js';
 import type { Data } from '../util/bytes.js';
 import { checkOptions, checkRange } from '../util/checks.js';
-import { sleep, withLinkedAbort } from '../util/signals.js';
+import { anySignal, sleep } from '../util/signals.js';
 import { CALL_OPTIONS, type CallOptions } from './options.js';
 import type { Target } from './target.js';
 import { keyOf, valueOf, type Keyed, type KeyJson, type Value, type ValueJson } from './value.js';
@@ -92,7 +92,7 @@ export class Watch<T = unknown, M extends Mark = never> implements AsyncIterable
   readonly #target: Target;
   readonly #options: WatchOptions<boolean>;
   readonly #closer = new AbortController();
-  readonly #closeSignals: (AbortSignal | undefined)[];
+  readonly #closeSignal: AbortSignal;
   #events: WatchEvent<T, M>[] = [];
   #beforeEvents: string;
   #afterEvents: string;
@@ -105,7 +105,7 @@ export class Watch<T = unknown, M extends Mark = never> implements AsyncIterable
   private constructor(target: Target, options: WatchOptions<boolean>) {
     this.#target = target;
     this.#options = { ...options };
-    this.#closeSignals = [this.#closer.signal, target.transport.closing, options.signal];
+    this.#closeSignal = anySignal(this.#closer.signal, target.transport.closing, options.signal);
     const since = options.since ?? 'now';
     this.#beforeEvents = this.#afterEvents = since instanceof Date ? since.toISOString() : since;
     this.#copying = since === '0';
@@ -125,7 +125,7 @@ export class Watch<T = unknown, M extends Mark = never> implements AsyncIterable
   }
 
   get closed(): boolean {
-    return this.#closeSignals.some((signal) => signal?.aborted);
+    return this.#closeSignal.aborted;
   }
 
   /** The next event, or undefined if none comes within about `waitMs`. Fails with `watch_closed` once it is closed. */
@@ -167,36 +167,23 @@ export class Watch<T = unknown, M extends Mark = never> implements AsyncIterable
   }
 
   #pause(leftMs: number): Promise<void> {
-    return withLinkedAbort(this.#closeSignals, ({ signal }) => sleep(Math.min(leftMs, RECONNECT_PAUSE_MS), signal));
+    return sleep(Math.min(leftMs, RECONNECT_PAUSE_MS), this.#closeSignal);
   }
 
   async #poll(holdMs: number): Promise<void> {
-    try {
-      await this.#request(holdMs);
-    } catch (error) {
-      const rejected = error instanceof OuroError && error.status === 400;
-      if (!rejected || this.#options.marks || !this.#copying) throw error;
-      this.#copying = false; // nodes before 0.6.0 reject marks
-      await this.#request(holdMs);
-    }
-  }
-
-  async #request(holdMs: number): Promise<void> {
     const { prefix, values, old, marks, timeoutMs } = this.#options;
     const flag = (on?: boolean) => (on ? 1 : undefined);
     const flags = { values: flag(values), old: flag(old), marks: flag(marks || this.#copying) };
     const since = this.#afterEvents;
-    const reply = await withLinkedAbort(this.#closeSignals, ({ signal }) =>
-      this.#target.transport.send({
-        method: 'GET',
-        path: bucketPath('watch', this.#target.bucket),
-        query: { feed: 'longpoll', prefix, ...flags, since, timeout: holdMs },
-        options: { timeoutMs, signal },
-        omitTimeout: true,
-        longPoll: true,
-        holdMs,
-      }),
-    );
+    const reply = await this.#target.transport.send({
+      method: 'GET',
+      path: bucketPath('watch', this.#target.bucket),
+      query: { feed: 'longpoll', prefix, ...flags, since, timeout: holdMs },
+      options: { timeoutMs, signal: this.#closeSignal },
+      omitTimeout: true,
+      longPoll: true,
+      holdMs,
+    });
     decodeJson(reply, (json: PollJson) => {
       const events = json.events.map(eventOf<T>);
       if (json.resync) events.push(eventOf({ event: 'resync' }));

@@ -45,7 +45,7 @@ function idleLimitMs(headers: ResponseHeaders): number {
 
 const closedError = () => new Error('the connection was closed');
 
-/** Speaks HTTP on this socket only. Another one would not be verified. */
+/** Speaks HTTP on this socket only. Another one would escape the pool's limits and TLS settings. */
 function httpClientOn(socket: Socket, connected: Promise<void>, url: URL): HttpClient {
   if (!UndiciClient) return fallbackClientOn(socket, url, HEAD_BYTES_MAX);
   return new UndiciClient(url.origin, {
@@ -105,6 +105,7 @@ export class SocketConnection implements Connection {
     });
   }
 
+  /** After a response: it can take another request. */
   get isOpen(): boolean {
     return this.#socket.readyState === 'open' && Math.abs(Date.now() - this.#idleSince) < this.#idleLimitMs;
   }
@@ -120,7 +121,7 @@ export class SocketConnection implements Connection {
         resolve(head);
       };
       this.#fail = reject;
-      const request = { method, path: target, headers: Object.assign({}, headers, COMMON_HEADERS), body };
+      const request = { method, path: target, headers: { ...headers, ...COMMON_HEADERS }, body };
       this.#http.dispatch(request, {
         onRequestStart: () => {}, // undici requires it
         onResponseError: (_, error) => reject(error),

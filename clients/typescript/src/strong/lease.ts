@@ -6,7 +6,7 @@ import { decodeJson } from '../transport/reply.js';
 import { bucketPath, type Request } from '../transport/request.js';
 import { percentEncode } from '../util/bytes.js';
 import { checkOptions } from '../util/checks.js';
-import { sleep, withLinkedAbort } from '../util/signals.js';
+import { anySignal, sleep } from '../util/signals.js';
 
 const RENEWAL_RETRY_MS = 50;
 
@@ -131,11 +131,10 @@ export class Lease implements AsyncDisposable {
   }
 
   /** Closing the client does not revoke the lease, because work that relies on it may still be running. */
-  #watchExpiry(closing: AbortSignal): Promise<void> {
-    return withLinkedAbort([this.signal, closing], async ({ signal }) => {
-      while (this.held && !closing.aborted) await sleep(this.#validUntil - performance.now(), signal);
-      if (closing.aborted) this.abandon('the client was closed');
-    });
+  async #watchExpiry(closing: AbortSignal): Promise<void> {
+    const signal = anySignal(this.signal, closing);
+    while (this.held && !closing.aborted) await sleep(this.#validUntil - performance.now(), signal);
+    if (closing.aborted) this.abandon('the client was closed');
   }
 
   async #keepRenewing(): Promise<void> {

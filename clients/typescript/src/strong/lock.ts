@@ -5,7 +5,7 @@ import { errorOf } from '../errors.js';
 import { decodeJson, required } from '../transport/reply.js';
 import { bucketPath } from '../transport/request.js';
 import { checkNotEmpty, checkOptions, checkRange } from '../util/checks.js';
-import { waitFor, withLinkedAbort } from '../util/signals.js';
+import { anySignal, waitFor } from '../util/signals.js';
 import { Lease } from './lease.js';
 
 /** Bounds the time that it takes to notice a node that hangs. */
@@ -72,15 +72,14 @@ export class Lock<T = unknown> implements AsyncDisposable {
     checkNotEmpty("the lock's name", name);
     const { waitMs = Infinity, ...leaseOptions } = options;
     checkRange('waitMs', waitMs, 0);
-    const signals = [options.signal, target.transport.closing];
+    const signal = anySignal(options.signal, target.transport.closing);
     const lease = await Lease.grant(target, leaseOptions);
     try {
-      const token = await withLinkedAbort(signals, ({ signal }) => queue(target, name, lease, { ...options, signal }));
+      const token = await queue(target, name, lease, { ...options, signal });
       const onRejected = () => lease.abandon('a write was fenced');
       return new Lock(lease, token, fencedBucket({ lock: name, token, cluster: lease.cluster, onRejected }));
     } catch (error) {
-      const aborted = signals.some((signal) => signal?.aborted);
-      await waitFor(lease[Symbol.asyncDispose](), aborted ? ABORTED_WAIT_MS : Infinity);
+      await waitFor(lease[Symbol.asyncDispose](), signal.aborted ? ABORTED_WAIT_MS : Infinity);
       throw error;
     }
   }

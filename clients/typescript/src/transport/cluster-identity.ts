@@ -1,8 +1,3 @@
-const withoutFounding = (id: string) => id.split('.')[0];
-
-/** Nodes before release 0.6.0 report no founding, and ignore Ouro-Cluster. */
-export const hasFounding = (id: string) => id.includes('.');
-
 /** Whether a write has an ETag, a context or a lease, which mean something else in another cluster. */
 export function isClusterBound({ ifMatch, context, lease }: Readonly<Record<string, unknown>>): boolean {
   return Boolean(ifMatch || context || lease);
@@ -17,15 +12,14 @@ export class ClusterIdentity {
   readonly strongBuckets = new Set<string>();
   #id = '';
 
-  /** CLUSTER or CLUSTER.FOUNDING. Empty if it is not known yet. */
+  /** CLUSTER.FOUNDING. Empty if it is not known yet. */
   get id(): string {
     return this.#id;
   }
 
   /** Takes the id in a response, and returns whether it is that of this cluster. */
   observe(seen: string, isSeed: boolean): boolean {
-    if (!this.#id && !isSeed) return false;
-    if (!this.#id || this.#id === withoutFounding(seen)) this.#id = seen;
-    return seen === this.#id || seen === withoutFounding(this.#id);
+    if (isSeed) this.#id ||= seen;
+    return seen === this.#id;
   }
 }

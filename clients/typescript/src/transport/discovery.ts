@@ -62,6 +62,8 @@ export class Discovery {
   readonly #bootstrapTurn = new Limiter(1);
   #bootstrapped: boolean;
   #nextDiscovery = 0;
+  /** The last refresh of the members got no response. */
+  #wasDropped = false;
   #roundTripMs = 0;
 
   constructor(nodes: NodeList, settings: DiscoverySettings, get: Get, onWrongCluster?: OnWrongCluster) {
@@ -111,10 +113,7 @@ export class Discovery {
     if (kind === 'change') this.#router.reportChange(now);
     if (request.urgent || !servesRing) return;
     if (this.#claim()) {
-      const latest = await this.#topology(node, request.options);
-      if (!(latest instanceof OuroError)) return this.adopt(latest);
-      this.#settings.logger?.warn(`discovery failed on ${node}: ${latest.code}`);
-      if (latest.code === 'wrong_cluster') await this.#onWrongCluster?.(node, request.options);
+      await this.#refreshMembers(node, request.options);
     } else if (!isFailure(outcome) && this.#settings.routing && bucket && this.#router.hasChoice) {
       if (!this.#tables.claimFetch(bucket, Number(outcome.headers.get('Ouro-Epoch')), now)) return;
       const fetched = await this.#get(node, `/v1/ring/routes/${bucket}`, request.options, TIMEOUT_MS);
@@ -149,6 +148,18 @@ export class Discovery {
 
   async #topology(node: string, options: CallOptions, timeoutMs = TIMEOUT_MS): Promise<Topology | OuroError> {
     return decoded(await this.#get(node, TOPOLOGY_PATH, options, timeoutMs), topologyOf);
+  }
+
+  async #refreshMembers(node: string, options: CallOptions): Promise<void> {
+    const ring = await this.#get(node, TOPOLOGY_PATH, options, TIMEOUT_MS);
+    const dropped = isFailure(ring) && isDropped(ring);
+    // A proxy seems to drop the path, and each try delays a call.
+    if (dropped && this.#wasDropped) this.#nextDiscovery = performance.now() + INTERVAL_MS;
+    this.#wasDropped = dropped;
+    const latest = decoded(ring, topologyOf);
+    if (!(latest instanceof OuroError)) return this.adopt(latest);
+    this.#settings.logger?.warn(`discovery failed on ${node}: ${latest.code}`);
+    if (latest.code === 'wrong_cluster') await this.#onWrongCluster?.(node, options);
   }
 
   async #probe(node: string): Promise<boolean> {

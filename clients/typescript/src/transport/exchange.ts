@@ -6,7 +6,7 @@ import { onAbort } from '../util/signals.js';
 import type { Connection } from './platform.js';
 import { decodeJson, type HttpResponse } from './reply.js';
 import type { Message } from './request.js';
-import { abortFailure, classify, type Failure } from './retry.js';
+import { abortFailure, classify, needsReconnect, type Failure } from './retry.js';
 
 /** Also after decompression. */
 export const BODY_BYTES_MAX = 512 << 20;
@@ -17,6 +17,11 @@ export type Outcome = HttpResponse | Failure;
 
 export function isFailure(outcome: Outcome): outcome is Failure {
   return 'code' in outcome;
+}
+
+/** Whether the connection can serve another request. */
+export function isReusable(outcome: Outcome, { request }: Message): boolean {
+  return outcome.status !== undefined && !(isFailure(outcome) && needsReconnect(outcome, request.longPoll));
 }
 
 /** The converted JSON of a response, or why there is none. */

@@ -42,13 +42,11 @@ export interface Connection {
   abort(): void;
   /** False only if it is certain that the request has not been sent. */
   readonly mayHaveSent: boolean;
-  /** After a response: it can take another request. */
-  readonly isOpen: boolean;
 }
 
 /** The connections to one address. */
 export interface ConnectionPool {
-  /** Each connection is one socket. With fetch, any request may use a new one. */
+  /** False for fetch, where CORS rules may forbid a header. */
   readonly hasSockets: boolean;
   readonly idleCount: number;
   /** Closes the connection that has been idle for longest. */

@@ -92,14 +92,11 @@ export function encodeRequest(request: Request, attemptTimeoutMs: number): Messa
 }
 
 export function withTimeout(message: Message, attemptTimeoutMs: number): Message {
-  const { request, headers, body } = message;
-  return { request, target: encodeTarget(request, attemptTimeoutMs), headers, body, attemptTimeoutMs };
+  return { ...message, target: encodeTarget(message.request, attemptTimeoutMs), attemptTimeoutMs };
 }
 
-/** Like an object spread, which costs several times as much in Node.js 20. */
 export function withHeaders(message: Message, more: Message['headers']): Message {
-  const { request, target, headers, body, attemptTimeoutMs } = message;
-  return { request, target, headers: Object.assign({}, headers, more), body, attemptTimeoutMs };
+  return { ...message, headers: { ...message.headers, ...more } };
 }
 
 /** Keys go into the query instead, where nothing resolves their dots or merges their slashes. */

@@ -1,8 +1,6 @@
 // A session is a random id with one request at a time, and a birth is the cluster's time in microseconds. From these a
 // node can tell whether it may have forgotten a request, and then rejects it instead of applying it twice.
 
-import { hex } from '../util/bytes.js';
-
 const IDLE_MAX = 1024;
 /** Births must rise, and nodes reject one that is a second ahead. */
 const LEAD_MICROS_MAX = 100_000;
@@ -14,7 +12,7 @@ export interface Session {
 }
 
 export function newSession(birth: number): Session {
-  return { id: Array.from(crypto.getRandomValues(new Uint8Array(8)), hex).join(''), birth };
+  return { id: crypto.getRandomValues(new Uint8Array(8)).toHex(), birth };
 }
 
 /** The idle sessions of a client, and its estimate of the cluster's time. */

@@ -37,7 +37,7 @@ export interface Topology {
 
 /** The cluster's id, as in the header Ouro-Cluster. */
 export function clusterOf({ cluster, founding }: RingJson): string {
-  return required(cluster) + (founding ? `.${founding}` : '');
+  return `${required(cluster)}.${required(founding)}`;
 }
 
 export function isReadOnly(headers: ResponseHeaders): boolean {
@@ -52,15 +52,12 @@ export function topologyOf(ring: RingJson, response: Pick<HttpResponse, 'node' |
     reachable,
     ownsData: arcs > 0,
   }));
-  const hasRegions = members.some(({ region }) => region !== members[0]?.region);
-  // Nodes of release 0.4.0 do not state their region.
-  const inferred = members.find(({ node }) => node === response.node || !hasRegions)?.region;
   return {
     members,
-    hasRegions,
+    hasRegions: members.some(({ region }) => region !== members[0]?.region),
     source: response.node,
     roundTripMs: performance.now() - response.sentAt,
-    region: response.headers.get('Ouro-Region') || inferred,
+    region: response.headers.get('Ouro-Region') ?? undefined,
     readOnly: isReadOnly(response.headers),
     mayRoute: response.headers.get('Ouro-Routes') === 'allowed',
   };

@@ -1,11 +1,11 @@
-// Checks by /v1/ring that an address leads to the client's cluster.
+// Checks by /v1/ring that an address leads to the client's cluster, where CORS rules may forbid Ouro-Cluster.
 
-import { hasFounding, type ClusterIdentity } from './cluster-identity.js';
-import { decoded, isFailure, type Outcome } from './exchange.js';
+import type { ClusterIdentity } from './cluster-identity.js';
+import { isFailure, isReusable, type Outcome } from './exchange.js';
 import { encodeRequest, type Message } from './request.js';
-import { isDropped, needsReconnect, type Failure } from './retry.js';
-import type { SeedLookups } from './seed-lookups.js';
-import { TOPOLOGY_PATH, type RingJson } from './topology.js';
+import { isDropped, type Failure } from './retry.js';
+import { SeedLookups } from './seed-lookups.js';
+import { TOPOLOGY_PATH } from './topology.js';
 
 /** How long the lookup of a seed counts if no node checks Ouro-Cluster there. */
 const SEED_VALIDITY_MS = 5000;
@@ -18,18 +18,18 @@ type Send = (message: Message, withHeader: boolean) => Promise<Outcome>;
 const isLost = (outcome: Outcome) => isFailure(outcome) && outcome.code === 'connection_lost';
 
 /** What the lookup before a request has shown. */
-export interface Verdict {
+interface Verdict {
   /** Why the request may not follow, if so. */
   readonly failure?: Failure;
-  /** What a proxy seems to have done with the lookup. */
-  readonly blocked?: 'rejected' | 'dropped';
+  /** A proxy seems to have dropped the lookup. */
+  readonly dropped?: boolean;
 }
 
 /** A proxy responded to the lookup in place of a node. */
 const isRejected = (seen: Outcome) => isFailure(seen) && seen.code === 'bad_response';
 
 /** Makes the lookup that precedes `message`. `seed` is absent for a discovered node. */
-export async function lookUpBefore(
+async function lookUpBefore(
   { request: { options }, attemptTimeoutMs }: Message,
   seed: SeedLookups | undefined,
   send: (lookup: Message) => Promise<Outcome>,
@@ -38,14 +38,11 @@ export async function lookUpBefore(
   const startedAt = performance.now();
   const seen = await send(encodeRequest({ method: 'GET', path: TOPOLOGY_PATH, options, omitTimeout: true }, timeoutMs));
   if (!isFailure(seen)) return {};
-  const waitedMs = performance.now() - startedAt;
-  if (seen.code === 'aborted') seed?.reportAbort(waitedMs);
+  if (seen.code === 'aborted') seed?.reportAbort(performance.now() - startedAt);
   // A seed may be a proxy that rejects or drops the lookup. A node that denies it denies the request too.
   if (seed && !seed.isForeign) {
-    if (isRejected(seen)) return { blocked: 'rejected' };
-    // By the time, because a connection attempt that times out has the code of a refused one.
-    if (isDropped(seen) || (seen.code === 'unreachable' && waitedMs >= 0.9 * timeoutMs)) return { blocked: 'dropped' };
-    if (seen.status === 401 || seen.status === 403) return {};
+    if (isDropped(seen)) return { dropped: true };
+    if (isRejected(seen) || seen.status === 401 || seen.status === 403) return {};
   }
   // A rejection may come from another cluster.
   const retry = seen.status && seen.retry === 'never' ? 'elsewhere' : seen.retry;
@@ -53,22 +50,18 @@ export async function lookUpBefore(
 }
 
 /** Takes the outcome of the request. Only a final response shows that the seed drops nothing but the lookup. */
-export function reportRequest(seed: SeedLookups | undefined, { blocked }: Verdict, outcome: Outcome): void {
+function reportRequest(seed: SeedLookups | undefined, { dropped }: Verdict, outcome: Outcome): void {
   const isFinal = !isFailure(outcome) || (outcome.status !== undefined && outcome.retry === 'never');
-  if (blocked === 'dropped' && isFinal) seed?.reportBlocked(performance.now());
-}
-
-/** Whether the connection, and so its verification, can serve another request. */
-export function isReusable(outcome: Outcome, { request }: Message): boolean {
-  return outcome.status !== undefined && !(isFailure(outcome) && needsReconnect(outcome, request.longPoll));
+  if (dropped && isFinal) seed?.reportBlocked(performance.now());
 }
 
 /**
- * Verifies one address for fetch, which hides its connections. CORS rules may forbid Ouro-Cluster, so requests have it
- * only after a lookup with it got a response. Where the header is forbidden or ignored, the lookup is repeated instead.
+ * Verifies one address for fetch. CORS rules may forbid Ouro-Cluster, so requests have it only after a lookup with it
+ * got a response. Where the header is forbidden, the lookup is repeated instead.
  */
 export class FetchVerifier {
   readonly #cluster: ClusterIdentity;
+  /** Present if the address is a seed. */
   readonly #seed: SeedLookups | undefined;
   #droppedLastLookup = false;
   #allowsHeader = false;
@@ -77,9 +70,14 @@ export class FetchVerifier {
   #verifiedAt = 0;
   #validityMs = 0;
 
-  constructor(cluster: ClusterIdentity, seed: SeedLookups | undefined) {
+  constructor(cluster: ClusterIdentity, isSeed: boolean) {
     this.#cluster = cluster;
-    this.#seed = seed;
+    this.#seed = isSeed ? new SeedLookups() : undefined;
+  }
+
+  /** A proxy at this address drops requests for /v1/ring. */
+  get isLookupBlocked(): boolean {
+    return this.#seed?.isBlocked(performance.now()) ?? false;
   }
 
   /** Sends the message, after a lookup if one is due. */
@@ -93,13 +91,13 @@ export class FetchVerifier {
     const outcome = await send(message, withHeader);
     reportRequest(this.#seed, verdict, outcome);
     // CORS rules may differ by path.
-    if (looksUp && verdict.blocked !== 'dropped' && withHeader && isLost(outcome)) this.#withholdHeader();
+    if (looksUp && !verdict.dropped && withHeader && isLost(outcome)) this.#withholdHeader();
     if (!isReusable(outcome, message)) this.#validityMs = 0;
     return outcome;
   }
 
   #isLookupDue(): boolean {
-    if (this.#seed?.isBlocked(performance.now())) return false;
+    if (this.isLookupBlocked) return false;
     // There is no id to compare yet, but discovery must learn that it is blocked.
     if (this.#seed && !this.#cluster.id) return this.#droppedLastLookup;
     if (!this.#allowsHeader && this.#mayTryHeader()) return true;
@@ -107,7 +105,7 @@ export class FetchVerifier {
   }
 
   #mayTryHeader(): boolean {
-    return hasFounding(this.#cluster.id) && performance.now() >= this.#nextHeaderTrial;
+    return this.#cluster.id !== '' && performance.now() >= this.#nextHeaderTrial;
   }
 
   #withholdHeader(): void {
@@ -124,6 +122,7 @@ export class FetchVerifier {
     } else if (withHeader && seen.status !== undefined) {
       this.#allowsHeader = this.#mayTryHeader(); // unless a concurrent request has withheld it
     }
+    if (!isFailure(seen) || seen.code === 'wrong_cluster') this.#seed?.reportCluster(!isFailure(seen));
     this.#droppedLastLookup = isFailure(seen) && isDropped(seen);
     this.#verifiedAt = Date.now();
     this.#validityMs = this.#validityOf(seen);
@@ -132,8 +131,7 @@ export class FetchVerifier {
 
   #validityOf(seen: Outcome): number {
     if (isFailure(seen) && (!isRejected(seen) || this.#seed?.isForeign)) return 0;
-    const checksHeader = decoded(seen, ({ founding }: RingJson) => Boolean(founding)) === true;
-    if (this.#allowsHeader && checksHeader) return Infinity;
+    if (this.#allowsHeader && !isFailure(seen)) return Infinity;
     return this.#seed ? SEED_VALIDITY_MS : 0;
   }
 }

@@ -5,7 +5,6 @@ import type { Message } from './request.js';
 
 class FetchConnection implements Connection {
   readonly mayHaveSent = true;
-  readonly isOpen = true;
   readonly #controller = new AbortController();
 
   constructor(readonly node: string) {}

@@ -47,18 +47,14 @@ export function fromByteString(text: string): Uint8Array {
 }
 
 export function toBase64(data: Data): string {
-  return btoa(toByteString(data));
+  return (data instanceof Uint8Array ? data : toBytes(data)).toBase64();
 }
 
 /** The bytes of a JSON field that the API sends as either NAME or NAME_base64. */
 export function fieldBytes(text: string | undefined, base64: string | undefined): Uint8Array {
-  return base64 === undefined ? encoder.encode(text ?? '') : fromByteString(atob(base64));
-}
-
-export function hex(byte: number): string {
-  return byte.toString(16).padStart(2, '0');
+  return base64 === undefined ? encoder.encode(text ?? '') : Uint8Array.fromBase64(base64);
 }
 
 export function percentEncode(data: Data): string {
-  return toByteString(data).replace(/[^\w.~-]/g, (byte) => `%${hex(byte.charCodeAt(0)).toUpperCase()}`);
+  return toByteString(data).replace(/[^\w.~-]/g, (byte) => `%${fromByteString(byte).toHex().toUpperCase()}`);
 }

@@ -1,43 +1,28 @@
-// Waiting with AbortSignals. AbortSignal.any() is not used, because in Node.js 20 it leaks with a long-lived signal.
+// Waiting with AbortSignals.
 
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
-// Each signal gets one listener, because Node.js warns about more than ten.
+// Each signal gets one listener: thousands of calls may share one, and Node.js needs quadratic time to add many.
 const subscribers = new WeakMap<AbortSignal, Set<() => void>>();
 
-function subscribersOf(signal: AbortSignal): Set<() => void> {
-  const callbacks = subscribers.get(signal) ?? new Set();
-  if (!subscribers.has(signal)) {
-    subscribers.set(signal, callbacks);
-    signal.addEventListener('abort', () => callbacks.forEach((callback) => callback()), { once: true });
-  }
-  return callbacks;
+function notifySubscribers(this: AbortSignal): void {
+  subscribers.get(this)?.forEach((callback) => callback());
 }
 
 /** Calls `callback` when `signal` is aborted, until the returned function is called. */
 export function onAbort(signal: AbortSignal, callback: () => void): () => void {
-  const callbacks = subscribersOf(signal).add(callback);
-  return () => callbacks.delete(callback);
+  const callbacks = subscribers.get(signal) ?? new Set();
+  subscribers.set(signal, callbacks.add(callback));
+  if (callbacks.size === 1) signal.addEventListener('abort', notifySubscribers);
+  return () => {
+    // With a listener, a signal of AbortSignal.any() would live as long as its sources.
+    if (callbacks.delete(callback) && callbacks.size === 0) signal.removeEventListener('abort', notifySubscribers);
+  };
 }
 
-/** Runs `task` with a controller that is also aborted when one of `signals` is. */
-export async function withLinkedAbort<T>(
-  signals: readonly (AbortSignal | undefined)[],
-  task: (controller: AbortController) => Promise<T>,
-): Promise<T> {
-  const controller = new AbortController();
-  const sources = signals.filter((signal) => signal !== undefined);
-  const propagate = () => {
-    const aborted = sources.find((signal) => signal.aborted);
-    if (aborted) controller.abort(aborted.reason);
-  };
-  propagate();
-  for (const signal of sources) subscribersOf(signal).add(propagate);
-  try {
-    return await task(controller);
-  } finally {
-    for (const signal of sources) subscribersOf(signal).delete(propagate);
-  }
+/** A signal that is aborted when one of `signals` is. */
+export function anySignal(...signals: (AbortSignal | undefined)[]): AbortSignal {
+  return AbortSignal.any(signals.filter((signal) => signal !== undefined));
 }
 
 /** Settles like `promise`, or resolves to undefined after `ms` (24 days at most) or when `signal` is aborted. */

@@ -3,13 +3,13 @@
 import type { RequestListener } from 'node:http';
 import { refuse, respond, serve } from './helpers.js';
 
-const HEADER_OF_0_5_0 =
+const ALLOWED_HEADER =
   /^(authorization|content-type|idempotency-key|if-.*|prefer|ouro-(retry|context|lease|ttl|type|meta-.*))$/;
 
 /** Whether the rules for a path allow Ouro-Cluster. */
 type AllowsHeader = (path: string) => boolean;
 
-/** Like serve(), for pages of any origin that send the headers of release 0.5.0. */
+/** Like serve(), for pages of any origin that send the client's headers, except perhaps Ouro-Cluster. */
 export function serveWithCors(allowsHeader: AllowsHeader, listener: RequestListener): Promise<string> {
   return serve((request, response) => {
     response.setHeader('Access-Control-Allow-Origin', '*').setHeader('Access-Control-Expose-Headers', '*');
@@ -19,7 +19,7 @@ export function serveWithCors(allowsHeader: AllowsHeader, listener: RequestListe
     }
     const allowed = (request.headers['access-control-request-headers'] ?? '')
       .split(',')
-      .filter((name) => HEADER_OF_0_5_0.test(name) || (name === 'ouro-cluster' && allowsHeader(request.url!)));
+      .filter((name) => ALLOWED_HEADER.test(name) || (name === 'ouro-cluster' && allowsHeader(request.url!)));
     response.setHeader('Access-Control-Allow-Methods', '*').setHeader('Access-Control-Allow-Headers', allowed.join());
     response.end();
   });
@@ -27,8 +27,6 @@ export function serveWithCors(allowsHeader: AllowsHeader, listener: RequestListe
 
 export interface FakeNodeOptions {
   allowsHeader: AllowsHeader;
-  /** It reports no founding, as before release 0.6.0. */
-  isOlder?: boolean;
 }
 
 /** Serves its ring and accepts writes. Its cluster can change without a failed request, as behind a proxy. */
@@ -42,9 +40,9 @@ export class FakeNode {
   /** The cluster of each accepted write. */
   readonly writes: string[] = [];
 
-  static async start({ allowsHeader, isOlder }: FakeNodeOptions, members: FakeNode[] = []): Promise<FakeNode> {
+  static async start({ allowsHeader }: FakeNodeOptions, members: FakeNode[] = []): Promise<FakeNode> {
     const node = new FakeNode();
-    const ring = { founding: isOlder ? undefined : '1', nodes: members.map(({ url }) => ({ http: url })) };
+    const ring = { founding: '1', nodes: members.map(({ url }) => ({ http: url })) };
     node.url = await serveWithCors(allowsHeader, (request, response) => {
       if (node.dropsLookups && request.url === '/v1/ring') {
         node.lookups++;

@@ -59,7 +59,6 @@ export const refuse = (status: number, code: string, more = {}) => respond(statu
 export async function scripted(script: RequestListener[], options: ClientOptions = {}) {
   const requests: IncomingMessage[] = [];
   const url = await serve((incoming, outgoing) => {
-    if (!options.discover && incoming.url === '/v1/ring') return forward(incoming, outgoing); // verifies a connection
     requests.push(incoming);
     (script.shift() ?? forward)(incoming, outgoing);
   });

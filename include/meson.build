@@ -53,12 +53,11 @@ foreach folder, headers : {
     'sdk': ['ouro/sdk/bucket.hpp', 'ouro/sdk/client.hpp', 'ouro/sdk/lock.hpp', 'ouro/sdk/operation.hpp',
       'ouro/sdk/lease.hpp', 'ouro/sdk/log.hpp', 'ouro/sdk/outcome.hpp', 'ouro/sdk/scan.hpp', 'ouro/sdk/value.hpp', 'ouro/sdk/watch.hpp',
       'ouro/sdk/iterator.hpp', 'ouro/sdk/members.hpp', 'ouro/sdk/query.hpp', 'ouro/sdk/pager.hpp'],
-    'base': ['../base/check.hpp', '../base/file_system.hpp', '../base/function.hpp', '../base/lane.hpp', '../base/result.hpp',
+    'base': ['../base/check.hpp', '../base/file_system.hpp', '../base/lane.hpp', '../base/result.hpp',
       '../base/shared_bytes.hpp', '../base/byte_slice.hpp'],
     'client': ['../src/client/client.hpp', '../src/client/credentials.hpp', '../src/client/endpoint.hpp'],
     'engine': ['../engine/batch.hpp', '../engine/db.hpp', '../engine/entry.hpp', '../engine/iterator.hpp',
       '../engine/maintenance.hpp', '../engine/options.hpp', '../engine/value_files.hpp'],
-    'net': ['../net/http_client.hpp', '../net/posix_file_system.hpp', '../net/thread_lane.hpp'],
     'net/disk': ['../net/disk/posix_file_system.hpp'],
     'net/http': ['../net/http/http_client.hpp'],
     'net/os': ['../net/os/thread_lane.hpp']}

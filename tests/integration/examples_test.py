@@ -6,8 +6,8 @@ import re
 from cluster import main
 from example_programs import ExampleNode, ExamplePrograms, documented, run
 
-# Uses the client of release 0.1.0, and links both libraries.
-RELEASED_CLIENT = """
+# Uses the low-level client, and links both libraries.
+BOTH_LIBRARIES = """
 #include "client/client.hpp"
 #include "engine/db.hpp"
 #include <ouro/client.hpp>
@@ -35,21 +35,19 @@ class Installed(ExamplePrograms, ExampleNode):
         run("meson", "setup", "build", "-Dwerror=true", "-Ddebug=false", cwd=cls.project, **cls.installed)
         run("ninja", "-C", "build", "-j1", cwd=cls.project)
 
-    def compile_and_run(self, standard, source, *libraries):
+    def compile_and_run(self, source, *libraries):
         (self.folder / "main.cpp").write_text(source)
         flags = run("pkg-config", "--cflags", "--libs", *libraries, **self.installed).split()
-        run("c++", f"-std={standard}", "-Wall", "-Wextra", "-Werror", "main.cpp", *flags, cwd=self.folder)
+        run("c++", "-std=c++23", "-Wall", "-Wextra", "-Werror", "main.cpp", *flags, cwd=self.folder)
         return run(self.folder / "a.out", self.address)
 
-    def test_the_released_client_and_every_installed_header_compile(self):
+    def test_both_libraries_and_every_installed_header_compile(self):
         self.assertEqual({path.parts[path.parts.index("include") + 1] for path in self.headers}, {"ouro"})
         includes = "".join(f'#include "{path}"\n' for path in self.headers)
-        self.assertEqual(self.compile_and_run("c++20", includes + RELEASED_CLIENT, "ouro-client", "ouro-engine"),
-                         "still works\n")
+        self.assertEqual(self.compile_and_run(includes + BOTH_LIBRARIES, "ouro-client", "ouro-engine"), "still works\n")
 
     def test_the_program_in_the_manual_does_what_it_shows(self):
-        self.assertEqual(self.compile_and_run("c++23", documented("cpp")[0], "ouro-client"),
-                         documented("output")[0])
+        self.assertEqual(self.compile_and_run(documented("cpp")[0], "ouro-client"), documented("output")[0])
 
 
 if __name__ == "__main__":

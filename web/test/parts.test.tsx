@@ -123,14 +123,14 @@ it('the list of buckets is sorted by name, shows their sizes, and marks estimate
   const sizes: Record<string, object> = {
     small: { keys: 1234, bytes: 2048, accuracy: 'counted', partial: false },
     large: { keys: 1_234_567, bytes: 3 << 20, accuracy: 'sampled', partial: false },
-    placed: { keys: 100_000, bytes: 1 << 20, accuracy: 'lower_bound', partial: false },
+    placed: { keys: 100_000, bytes: 1 << 20, accuracy: 'counted', partial: true },
     fresh: { partial: true },
   };
   answerWith(async (path) => Response.json(path.endsWith('/size') ? sizes[path.split('/')[3]] : { buckets: Object.keys(sizes).map((name) => ({ name })) }));
   place.value = { ...place.value, query: {} };
   show(<Data />);
   const cells = () => [...root.querySelectorAll('tbody tr')].map((row) => [...row.children].slice(1, 3).map((cell) => cell.textContent));
-  await vi.waitFor(() => expect(cells()).toEqual([['–', '–'], ['≈ 1,230,000', '≈ 3.0 MiB'], ['≥ 100,000', '≥ 1.0 MiB'], ['1,234', '≈ 2.0 KiB']]), 10_000);
+  await vi.waitFor(() => expect(cells()).toEqual([['–', '–'], ['≈ 1,230,000', '≈ 3.0 MiB'], ['≈ 100,000', '≈ 1.0 MiB'], ['1,234', '≈ 2.0 KiB']]), 10_000);
 }, 15_000);
 
 it('advice leaves out the consequences of another fault', () => {

@@ -374,7 +374,7 @@ export type UsedBuckets = NodeDocuments<object> & { buckets?: { name: string }[]
 export interface BucketSize {
   keys?: number;
   bytes?: number;
-  accuracy?: 'counted' | 'sampled' | 'lower_bound';
+  accuracy?: 'counted' | 'sampled';
   partial: boolean;
 }
 

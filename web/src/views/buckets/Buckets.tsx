@@ -20,7 +20,7 @@ export const typeOf = (bucket: Bucket | undefined): string => bucket?.type ?? 'v
 /** Sampled counts keep three digits. The size of a bucket of sets counts their members. */
 export function keysText(bucket: Bucket, size: BucketSize | undefined): string {
   if (size?.keys === undefined) return unknown;
-  const sign = size.accuracy === 'lower_bound' ? '≥ ' : size.accuracy === 'sampled' || size.partial ? '≈ ' : '';
+  const sign = size.accuracy === 'sampled' || size.partial ? '≈ ' : '';
   const keys = size.accuracy === 'sampled' ? Number(size.keys.toPrecision(3)) : size.keys;
   return sign + (typeOf(bucket) === 'set' ? plural(keys, 'member') : count(keys));
 }
@@ -28,7 +28,7 @@ export function keysText(bucket: Bucket, size: BucketSize | undefined): string {
 // A strong bucket has no scope.
 const scopeColumn: Column<Bucket> = { name: 'Scope', cell: (bucket) => bucket.scope ?? unknown };
 
-const bytesText = (size: BucketSize | undefined) => (size?.bytes ? `${size.accuracy === 'lower_bound' ? '≥' : '≈'} ${bytes(size.bytes)}` : bytes(size?.bytes));
+const bytesText = (size: BucketSize | undefined) => (size?.bytes ? `≈ ${bytes(size.bytes)}` : bytes(size?.bytes));
 
 export function Buckets({ configured: { data, problem } }: { configured: Asked<BucketList> }): JSX.Element {
   const { buckets: written = [], more, partial } = useAsked<UsedBuckets>(may('monitor') ? '/v1/used-buckets' : null, 10_000).data ?? {};

@@ -62,7 +62,7 @@ def link_or_copy(source: str, target: str) -> None:
 
 
 def start_from_snapshot(cluster: Cluster, snapshot: pathlib.Path) -> Server:
-    """Also raises the feature level, since an older release may have loaded the keys."""
+    """Also raises the feature level, since the previous release may have loaded the keys."""
     server = cluster.create()
     shutil.copytree(snapshot, server.directory, copy_function=link_or_copy)
     start_alone(cluster, server)

@@ -7,7 +7,7 @@
   restore   A restore of ten times the changes takes at most 12 times the CPU, and the same memory to within a quarter.
 
     ninja -C build ouro bench/libslow_clock.so
-    OURO_BINARY=build/ouro bench/history.py --baseline "$(tests/compat/build_release.sh 0.5.0)" [TARGET...]
+    OURO_BINARY=build/ouro bench/history.py --baseline OTHER_OURO [TARGET...]
 
 `unused` needs valgrind, because CPU times vary by more than 1 %. The others count the CPU of the nodes and of the
 command, and the memory of the command. Writes go to three nodes, and restores to one."""

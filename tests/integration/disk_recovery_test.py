@@ -141,8 +141,6 @@ class FailedDiskTest(ThreeNodes):
         self.assertEqual(first.process.wait(120), 1, first.text())
         self.assertIn("exits to be restarted", first.text())
 
-        (self.root / "runtime").mkdir()
-        first.environment["RUNTIME_DIRECTORY"] = str(self.root / "runtime")
         self.launch_on_failing_disk(first)  # the disk is still broken
         wait_for_reason(first, "already restarted")
         self.assertEqual([probe(first, path)[0] for path in ("/livez", "/readyz", "/v1/kv/test/k")], [200, 503, 503])

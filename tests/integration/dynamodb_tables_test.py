@@ -316,18 +316,17 @@ class Backups(TableTest):
         self.backup("restore", "--yes")
         self.assertEqual(len(ids(table)), 1)
 
-    def test_a_command_that_declares_no_format_with_tables_gets_their_definitions_as_a_record(self):
+    def test_a_command_that_declares_no_format_with_tables_is_refused(self):
         table, node = self.table(), self.cluster.nodes[0]
         self.addCleanup(self.delete, table)
-        saved = next(each for each in node.ask("GET", "/v1/backup/buckets/dynamodb").json()["tables"]
-                     if each["name"] == table.name)
 
         def read(version):
             return node.ask("GET", "/v1/backup/records/dynamodb", None, version and {"Ouro-Backup-Format": version})
 
-        for version, is_sent in ((None, True), ("4", True), ("5", False), ("6", False)):
-            page = read(version)
-            self.assertEqual((page.status, saved["definition"].encode() in page.body), (200, is_sent), version)
+        for version in None, "4":
+            self.assert_problem(read(version), 422, "refused")
+            self.assertIn("Ouro-Backup-Format", read(version).json()["detail"])
+        self.assertEqual([read(version).status for version in ("5", "6")], [200, 200])
         self.assert_problem(read("new"), 400, "bad_parameter")
 
     def test_only_the_restore_that_has_locked_a_table_replaces_it(self):

@@ -61,7 +61,7 @@ class Founding(unittest.TestCase):
         self.assertEqual(len({self.founding_of(node) for node in self.nodes}), 1)
         status = first.node.ask("GET", "/v1/cluster").json()
         self.assertEqual([member["status"] for member in status["members"]], ["active"] * 3)
-        self.assertGreaterEqual(status["feature_level"], 2)
+        self.assertEqual(status["feature_level"], status["members"][0]["feature_level_max"])
 
         third.stop(signal.SIGKILL)
         shutil.rmtree(third.directory)

@@ -36,7 +36,7 @@ class Server(http.server.ThreadingHTTPServer):
             self.end_headers()
             self.wfile.write(body)
 
-        do_GET = do_PUT = do_POST = do_DELETE = do_CONNECT = serve
+        do_GET = do_PUT = do_PATCH = do_POST = do_DELETE = do_CONNECT = serve
 
         def log_message(self, *_):
             pass
@@ -194,7 +194,7 @@ class HttpClientTest(unittest.TestCase):
             if request.path == "/v1/ring" or request.path.startswith("/v1/kv/"):
                 return 200, {}, ring if request.path == "/v1/ring" else listing
             if len(named.requests) == 1:
-                return 200, {}, b'{"lease":"1","cluster":"1","time_us":1,"era":0,"nodes":2,"feature_level":3,' \
+                return 200, {}, b'{"lease":"1","cluster":"1","time_us":1,"era":0,"nodes":2,"feature_level":8,' \
                                 b'"unreachable":[]}'
             return full_problem(503, "overloaded", True) if len(named.requests) < 4 else full_problem(403, "forbidden")
 
@@ -210,6 +210,24 @@ class HttpClientTest(unittest.TestCase):
                     self.assertEqual(headers["Authorization"], None if path == "/livez" else f"Bearer {TOKEN}")
                 self.assertNotIn("/v1/ring", [path for _, path, _ in named.requests])
                 self.assertEqual(member.requests, [])
+
+    def test_backups_restores_and_imports_stop_at_a_cluster_below_the_base_level(self):
+        process, saved, server = cluster.Process("n1", self.root / "source"), self.root / "saved", self.server()
+        self.addCleanup(process.stop)
+        process.start()
+        process.node.put("k", "v")
+        self.ouro(0, "backup", "create", saved, "--node", f"127.0.0.1:{process.node.port}")
+        info = {**process.node.ask("GET", "/v1/backup").json(), "feature_level": 7}
+        server.respond = lambda request: ((200, {}, json.dumps(info).encode()) if request.path == "/v1/backup"
+                                          else full_problem(403, "forbidden"))
+        for command in (["backup", "create", saved], ["backup", "restore", saved, "--yes"], ["import", "-"]):
+            with self.subTest(command):
+                server.requests.clear()
+                info["feature_level"] = 7
+                self.assertIn("at feature level 7", self.ouro(1, *command, "--node", server.address, stdin=RECORD))
+                self.assertEqual({request[:2] for request in server.requests}, {("GET", "/v1/backup")})
+                info["feature_level"] = 8
+                self.ouro(7, *command, "--node", server.address, stdin=RECORD)
 
     def test_an_import_repeats_a_batch_whose_response_is_lost_only_with_its_idempotency_key(self):
         first, second = self.server(), self.server()
@@ -268,7 +286,7 @@ class HttpClientTest(unittest.TestCase):
                                           else None)
         self.ouro(6, "bucket", "set", "b", "ttl=5", "--node", server.address)
         self.assertEqual([(method, path) for method, path, _ in server.requests],
-                         [("GET", "/v1/buckets/b"), ("PUT", preview), ("PUT", "/v1/buckets/b")])
+                         [("GET", "/v1/buckets/b"), ("PATCH", preview), ("PATCH", "/v1/buckets/b")])
 
     def test_another_services_response_does_not_make_an_index_ready(self):
         server = self.server()

@@ -184,7 +184,7 @@ class Midway(ClusterTest):
 
     def test_import_export_and_del_continue_on_the_other_node(self):
         for requests, command, summary in [
-                (4, ["import", self.file], "imported 450 keys"),  # the properties, then a probe before each batch
+                (5, ["import", self.file], "imported 450 keys"),  # two reads, then a probe before each batch
                 (2, ["export", self.bucket], "exported 450 keys"),
                 (4, ["del", self.bucket, "--prefix", "k"], "deleted 450 keys")]:
             self.hang_after(requests)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Every operation on a key with every option, in every kind of bucket: alone, in a batch and in a transaction.
 
-key_table.txt has the responses of release 0.5.0, and what each request left in the key. To record a release, run this
+key_table.txt has the responses of release 0.8.0, and what each request left in the key. To record a release, run this
 with its OURO_BINARY and with OURO_WRITE_TABLE=1."""
 import base64
 import hashlib
@@ -43,8 +43,6 @@ VARYING = {"etag", "context", "expires", "last-modified", "ttl_ms"}
 UNRECORDED = {"date", "x-request-id", "vary", "cache-control", "content-security-policy", "x-content-type-options",
               "content-length", "connection", "server", "server-timing", "time", "detail", "status", "key", "epoch",
               "keep-alive", "warning", "warnings"}
-# Corrected in 0.6.0, and tested in types_test.py.
-CORRECTED = {('put {"Prefer":"return=representation"}', "alone", "document")}
 COLUMNS = [(way, kind) for way in ("alone", "batch") for kind in KINDS] + [("txn", "strong")]
 
 
@@ -166,7 +164,7 @@ class KeyTable(ClusterTest):
         self.assertEqual(list(rows), list(recorded))
         changed = [f"{name} {column}\n  was {old}\n  is  {new}" for name in rows
                    for column, old, new in zip(COLUMNS, recorded[name], rows[name])
-                   if old != new and (name, *column) not in CORRECTED]
+                   if old != new]
         self.assertEqual(len(changed), 0, "\n" + "\n".join(changed))
 
     def test_an_option_beside_the_operations_of_a_batch_is_rejected(self):

@@ -24,10 +24,6 @@ def key_updates(stream):
 
 
 class PeerKeyUpdates(SecureNodesTest):
-    """tests/compat/upgrade_test.py also runs this with a second node of release 0.2.0."""
-
-    second_binary = cluster.OURO
-
     def test_both_directions_between_nodes_are_updated_without_reconnecting(self):
         first, second = self.process("n1"), self.process("n2")
         recorder = Recorder([process.node.port + 1 for process in (first, second)])
@@ -38,7 +34,7 @@ class PeerKeyUpdates(SecureNodesTest):
                                   *(f"127.0.0.2:{each.node.port + 1}" for each in (first, second))]
         first.launch()
         with open(second.log, "ab") as log:
-            second.process = subprocess.Popen([self.second_binary, *second.arguments], stdout=log, stderr=log)
+            second.process = subprocess.Popen([cluster.OURO, *second.arguments], stdout=log, stderr=log)
         wait_until(lambda: first.is_ready() and second.is_ready(), 60, "the cluster is founded")
         self.assertEqual(first.node.ask("PUT", "/v1/buckets/single", '{"n":1}').status, 201)
 

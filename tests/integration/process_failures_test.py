@@ -4,9 +4,7 @@ import json
 import os
 import re
 import resource
-import shutil
 import signal
-import socket
 import subprocess
 
 import cluster
@@ -17,7 +15,6 @@ class ProcessFailures(SecureNodesTest):
     def node(self):
         node = self.process("n1")
         node.arguments += ["--security-dir", str(self.issue("n1"))]
-        node.environment["RUNTIME_DIRECTORY"] = str(node.directory.parent)
         return node
 
     def reload(self, node, pid=None):
@@ -79,23 +76,17 @@ class ProcessFailures(SecureNodesTest):
             (keys / name).write_bytes(right)
         self.assertEqual(self.reload(node).returncode, 0)
 
-    def test_a_reload_by_signal_has_its_outcome_although_the_node_cannot_write_a_file(self):
-        node, config, runtime = self.node(), self.security / "ouro.toml", self.security / "runtime"
-        node.environment["RUNTIME_DIRECTORY"] = str(runtime)
-        for is_lost_later in (False, True):
-            config.write_text("")
-            if is_lost_later:
-                runtime.mkdir()
-            node.start("--config", str(config))
-            shutil.rmtree(runtime, ignore_errors=True)
-            config.write_text("no_such_setting = 1")
-            done = self.reload(node)
-            self.assertEqual(done.returncode, 1)
-            self.assertIn(b"no_such_setting", done.stderr)
-            config.write_text("slow_request_ms = 5")
-            done = self.reload(node)
-            self.assertEqual((done.returncode, done.stderr), (0, b""))
-            self.assertEqual(node.stop(), 0)
+    def test_a_reload_by_signal_has_its_outcome(self):
+        node, config = self.node(), self.security / "ouro.toml"
+        config.write_text("")
+        node.start("--config", str(config))
+        config.write_text("no_such_setting = 1")
+        done = self.reload(node)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(b"no_such_setting", done.stderr)
+        config.write_text("slow_request_ms = 5")
+        done = self.reload(node)
+        self.assertEqual((done.returncode, done.stderr), (0, b""))
 
     def test_a_reload_by_signal_says_when_it_cannot_know_the_outcome(self):
         node = self.node()
@@ -106,24 +97,9 @@ class ProcessFailures(SecureNodesTest):
             self.assertEqual(silent.wait(30), -signal.SIGHUP)
         self.assertEqual(self.reload(node, pid=2**31 - 1).returncode, 1)
 
-    def test_a_reload_by_signal_reads_the_file_of_a_node_without_the_socket(self):
-        node = self.node()
-        with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as taken:
-            node.process = subprocess.Popen(["sh", "-c", 'read -r _; exec "$0" "$@"', cluster.OURO, *node.arguments],
-                                            stdin=subprocess.PIPE, stdout=subprocess.DEVNULL,
-                                            stderr=subprocess.DEVNULL, env={**os.environ, **node.environment})
-            taken.bind(f"\0ouro-reload-{node.process.pid}")
-            taken.listen()
-            node.process.stdin.close()
-            cluster.wait_until(node.is_ready, cluster.START_SECONDS, "n1 serves")
-            self.assertEqual(self.reload(node).returncode, 0)
-            (self.security / "nodes/n1/node.key").write_text("not a key")
-            self.assertIn(b"TLS credentials were not", self.reload(node).stderr)
-
     def node_with_slow_keys(self):
         """Returns a node whose key command takes two seconds after it has read the key, the key, and its calls."""
         node = self.process("n1", secure=False)
-        node.environment["RUNTIME_DIRECTORY"] = str(node.directory.parent)
         key, calls, command = (self.security / name for name in ("slow.key", "calls", "print-key"))
         self.ouro("encryption", "keygen", key)
         calls.touch()

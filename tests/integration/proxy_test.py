@@ -114,15 +114,5 @@ class StandardClients(OneNode):
         self.assertEqual(names - set(json.loads(self.cli("bucket", "list", "--json"))["unconfigured"]), set())
 
 
-class LiteralPlus(OneNode):
-    flags = ("--query-plus-literal",)
-
-    def test_the_setting_keeps_a_plus_literal(self):
-        for key in ("a%20b", "a+b"):
-            self.node.put(key, b"v", bucket="plus")
-        self.assertEqual(self.listed("plus", "prefix=a+b"), ["a+b"])
-        self.assertEqual(self.listed("plus", "prefix=a%20b"), ["a b"])
-
-
 if __name__ == "__main__":
     cluster.main()

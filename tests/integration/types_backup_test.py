@@ -130,7 +130,7 @@ class TypesBackupTest(BackupTest):
             message = self.failure(2, "restore", destination, *flags, "--bucket", bucket, "--as", name, "--yes")
             self.assertIn("type=counter", message)
         self.assertEqual((node.get("k", "plain").body, int(node.get("k", "views").body)), (b"plain", 7))
-        # Release 0.2.0 rejects the property, and manifests of version 2 or later.
+        # A restore compares the properties as text, and existing backups omit this one.
         self.assertNotIn("type", node.ask("GET", "/v1/backup/buckets/plain").json()["properties"])
         self.assertEqual(next((destination / "manifests").iterdir()).read_bytes()[:9], b"OUROBACK\x04")
 

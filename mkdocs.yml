@@ -128,6 +128,7 @@ nav:
           - benchmarks-ring.md
   - Releases:
       - repository/CHANGELOG.md
+      - releases/0.9.0.md
       - releases/0.8.0.md
       - releases/0.7.0.md
       - releases/earlier.md

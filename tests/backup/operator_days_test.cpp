@@ -373,7 +373,7 @@ TEST_CASE("on any day, a recipe of the manual gives the saved state or changes n
   const Seeds seeds(200, short_count);
   Outcomes outcomes;
   for (const std::uint64_t seed : seeds) {
-    Days days(seed, seed % 4 == 0 ? 6 : 7 + seed % 2, outcomes);
+    Days days(seed, outcomes);
     for (int step = 0; step < 50; ++step) {
       CAPTURE(seed, step);
       days.step();

@@ -255,8 +255,7 @@ class ConvertRun {
     saved_.indexes = state_.indexes;
     const std::vector<BucketBackup> sources{BucketBackup{saved_}};
     const std::vector<BucketState> targets{BucketState{state_.bucket}};
-    status =
-        restore_indexes(cluster_, environment_, {info_, sources, targets}, [] { return Status(); });
+    status = restore_indexes(cluster_, environment_, {sources, targets}, [] { return Status(); });
     return status ? end("finish") : status;
   }
 

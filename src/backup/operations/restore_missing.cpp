@@ -121,7 +121,7 @@ class MissingKeysRun {
     if (options_.rename.empty() && has_lost_definition(source.info, target.info))
       return Error{ErrorCode::invalid_argument,
                    "nothing was changed: " + lost_definition_text(name, options_)};
-    if (Status typed = check_bucket_type(source.info, target, info_); !typed) return typed;
+    if (Status typed = check_bucket_type(source.info, target); !typed) return typed;
     if (!check_same_type(source.info, target.info))
       return Error{ErrorCode::invalid_argument,
                    "bucket " + name +

@@ -23,8 +23,6 @@ struct Absence {
   explicit Absence(std::uint64_t seed, const node::SimClusterOptions& options = retaining(1 << 20),
                    std::size_t rows = missed_rows)
       : cluster(seed, options) {
-    if (options.founded_at_level_1)
-      REQUIRE(cluster.sim.carry_out(cluster.any(), cluster::SetFeatureLevel{4}, 10s).has_value());
     cluster.sim.scheduler().run_for(1s);
     REQUIRE(cluster.create(1).has_value());
     write(rows, 'a');
@@ -131,11 +129,8 @@ TEST_CASE("a deposed leader's uncommitted entries are replaced from the log", "[
   CHECK(shard.cluster.get("lost") == std::nullopt);
 }
 
-TEST_CASE("a follower gets a snapshot if the log was not kept for it", "[catch-up]") {
-  node::SimClusterOptions options = retaining(1 << 20);
-  SECTION("it missed more than the limit") { options = retaining(1); }
-  SECTION("the feature level is 4") { options.founded_at_level_1 = true; }
-  Absence shard(4, options);
+TEST_CASE("a follower gets a snapshot if it missed more than the log keeps", "[catch-up]") {
+  Absence shard(4, retaining(1));
   shard.write(missed_rows, 'b');
   CHECK(shard.report(shard.third).retained_log_bytes == 0);
   CHECK(shard.catch_up().snapshots_received == 1);

@@ -2,12 +2,13 @@
 """The current build lists, verifies, restores and prunes the backups that a release wrote.
 
 They are in tests/golden/cluster-VERSION; make_golden_additions.py, golden_history.py and golden_lineage.py show
-when they were taken.
+when they were taken. older_commands.py describes those in tests/golden/older-commands.
 """
 import datetime
 import json
 import unittest
 
+import golden_composite_keys
 import golden_indexes
 import golden_large_values
 import golden_strong_indexes
@@ -19,7 +20,8 @@ from golden_documents import assert_documents
 from golden_history import BackupLogs
 from golden_lineage import PartialBases
 from golden_types import assert_every_type
-from releases import V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0
+from older_commands import OlderCommands
+from releases import V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0
 from servers import CURRENT, output_of
 from stored_values import bytes_of, content_of, escape, read_values, unexpired
 
@@ -66,6 +68,8 @@ class Backups:
         if self.release.has_dynamodb:
             for module in (golden_tables, golden_strong_indexes, golden_large_values):
                 module.assert_written(self, node, ("table", "log"))
+        if self.release.has_merged_hints:
+            golden_composite_keys.assert_written(self, node, ("table", "log"))
 
     def test_every_backup_is_listed_as_complete_and_passes_verification(self):
         for destination, encrypted in ((self.plain, [False, False]), (self.encrypted, [True])):
@@ -145,6 +149,22 @@ class BackupLogs070(BackupLogs, unittest.TestCase):
 
 class PartialBases070(PartialBases, unittest.TestCase):
     release = V0_7_0
+
+
+class Backups080(Backups, unittest.TestCase):
+    release = V0_8_0
+
+
+class BackupLogs080(BackupLogs, unittest.TestCase):
+    release = V0_8_0
+
+
+class PartialBases080(PartialBases, unittest.TestCase):
+    release = V0_8_0
+
+
+class BackupsByOlderCommands(OlderCommands, unittest.TestCase):
+    pass
 
 
 if __name__ == "__main__":

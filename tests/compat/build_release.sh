@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
-# Prints the path of a release's binary, building it from git history if necessary.
+# Prints the path of the previous release's binary, building it from git history if necessary.
 #
-# usage: tests/compat/build_release.sh 0.1.0|0.2.0|0.3.0|0.4.0|0.5.0|0.6.0|0.7.0
+# usage: tests/compat/build_release.sh 0.8.0
 #
-#   0.1.0                X.Y.Z
-#   OURO_RELEASE_BINARY  OURO_RELEASE_X_Y_Z_BINARY  use this binary and build nothing
-#   OURO_RELEASE_CACHE   OURO_RELEASE_X_Y_Z_CACHE   where to build [build-release-COMMIT in the repository]
+#   OURO_RELEASE_0_8_0_BINARY  use this binary and build nothing
+#   OURO_RELEASE_0_8_0_CACHE   where to build [build-release-COMMIT in the repository]
 set -euo pipefail
 
 fail() {
@@ -13,19 +12,11 @@ fail() {
   exit 1
 }
 
-unity=(-Dunity=on -Dunity_size=8) # from 0.3.0 on, a release configures its own units
-case "${1:-}" in
-  0.1.0) commit=12cd77fde7f6d49cf7e1bb65de5ff7d0e91aa925 prefix=OURO_RELEASE ;;
-  0.2.0) commit=10838d4580201c888a69c2bc08c3521ed39b2766 prefix=OURO_RELEASE_0_2_0 ;;
-  0.3.0) commit=f813742980022db1e4b10c57dd0e57c6e6c6e12b prefix=OURO_RELEASE_0_3_0 unity=() ;;
-  0.4.0) commit=d3fe6dc6789809230757931169f893959382652a prefix=OURO_RELEASE_0_4_0 unity=() ;;
-  0.5.0) commit=0e71d6cebd78d1a2a6a55b392a73678f01cdefb8 prefix=OURO_RELEASE_0_5_0 unity=() ;;
-  0.6.0) commit=ff7e22db19b681302e4ef73376dc37f58c0954a1 prefix=OURO_RELEASE_0_6_0 unity=() ;;
-  0.7.0) commit=cd02f5327cab5d8b03306151540dd7435de971a3 prefix=OURO_RELEASE_0_7_0 unity=() ;;
-  *) fail "the argument must be a release, 0.1.0, 0.2.0, 0.3.0, 0.4.0, 0.5.0, 0.6.0 or 0.7.0, and is '${1:-}'" ;;
-esac
-binary_variable=${prefix}_BINARY
-cache_variable=${prefix}_CACHE
+version=0.8.0
+commit=9e93b43470670712a20094e381a5f771184dc0b0
+[ "${1:-}" = "$version" ] || fail "the argument must be the previous release, $version, and is '${1:-}'"
+binary_variable=OURO_RELEASE_${version//./_}_BINARY
+cache_variable=OURO_RELEASE_${version//./_}_CACHE
 
 binary=${!binary_variable:-}
 if [ -n "$binary" ]; then
@@ -50,11 +41,9 @@ build() {
     git -C "$root" archive "$commit" | tar -x -C "$cache/source.partial"
     mv "$cache/source.partial" "$cache/source"
   fi
-  # A released commit cannot be changed to satisfy a newer compiler, so it gets the one that it was released with.
-  echo "g++-12 compiles the earlier releases" | ensure_packages
   ensure_toolchain
-  [ -f "$cache/build/build.ninja" ] ||
-    CXX=${CXX:-ccache g++-12} meson setup "$cache/build" "$cache/source" "${unity[@]}" -Dwerror=false
+  # A released commit cannot be changed to satisfy the warnings of a newer compiler.
+  [ -f "$cache/build/build.ninja" ] || meson setup "$cache/build" "$cache/source" -Dwerror=false
   ninja -C "$cache/build" -j "$(default_jobs)" ouro
   cp "$cache/build/ouro" "$cache/ouro.partial"
   mv "$cache/ouro.partial" "$cache/ouro"

@@ -141,31 +141,27 @@ class Client:
 
 
 class CheckedLoad:
-    """Runs the clients in threads. Those of the other *_load.py files run if `release` has their features."""
+    """Runs the clients in threads, also those of the other *_load.py files."""
 
-    def __init__(self, nodes, release):
+    def __init__(self, nodes):
         self.nodes = list(nodes)  # clients are sent to these; replaced as a whole
         self.violations, self.stopping, self.threads = [], threading.Event(), []
         self.clients = [Client(index, self) for index in range(2)]
-        self.strong_clients = strong_load.strong_clients(self) if release.has_strong_buckets else []
-        self.typed_clients = [typed_load.TypedClient(20, self)] if release.has_types else []
-        self.indexed_clients = [indexed_load.IndexedClient(30, self)] if release.has_indexes else []
-        self.table_clients = [table_load.TableClient(40, self)] if release.has_dynamodb else []
+        self.strong_clients = strong_load.strong_clients(self)
+        self.typed_clients = [typed_load.TypedClient(20, self)]
+        self.indexed_clients = [indexed_load.IndexedClient(30, self)]
+        self.table_clients = [table_load.TableClient(40, self)]
         self.retrying_clients = self.strong_clients + self.typed_clients + self.indexed_clients + self.table_clients
         self.all_clients = self.clients + self.retrying_clients
 
     def start(self):
         self.nodes[0].call("PUT", f"/v1/buckets/{STRICT}", {"sloppy": False})
-        if self.typed_clients:
-            for bucket, properties in typed_load.BUCKETS.items():
-                self.nodes[0].call("PUT", f"/v1/buckets/{bucket}", properties)
-        if self.indexed_clients:
-            indexed_load.create_bucket(self.nodes)
-        if self.table_clients:
-            table_load.create_buckets(self.nodes)
-        if self.strong_clients:
-            self.nodes[0].call("PUT", f"/v1/buckets/{strong_load.BANK}", strong_load.PROPERTIES)
-            servers.wait_until_available(self.nodes, strong_load.BANK)
+        for bucket, properties in typed_load.BUCKETS.items():
+            self.nodes[0].call("PUT", f"/v1/buckets/{bucket}", properties)
+        indexed_load.create_bucket(self.nodes)
+        table_load.create_buckets(self.nodes)
+        self.nodes[0].call("PUT", f"/v1/buckets/{strong_load.BANK}", strong_load.PROPERTIES)
+        servers.wait_until_available(self.nodes, strong_load.BANK)
         servers.wait_until_connected(self.nodes)
         self.resume()
 

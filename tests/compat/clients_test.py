@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Programs written against a release's libraries work with the current libraries and server.
+"""Programs written against the previous release's libraries work with the current libraries and server.
 
-OURO_PUBLIC_API_X_Y_Z is public_api_X_Y_Z.cpp, built against the current libraries.
+OURO_PUBLIC_API is the program in public_api/, built against the current libraries.
 """
 import os
 import pathlib
@@ -11,11 +11,8 @@ import unittest
 
 import python_signatures
 import servers
-from releases import GOLDEN, RELEASES
+from releases import GOLDEN, PREVIOUS
 from servers import CURRENT, output_of
-
-VERSIONS = [release.version for release in RELEASES[1:]]  # 0.1.0 has neither client
-SUFFIXES = [version.replace(".", "_") for version in VERSIONS]
 
 
 class Programs(unittest.TestCase):
@@ -33,26 +30,21 @@ class Programs(unittest.TestCase):
     def assert_passes(self, process):
         self.assertEqual(process.returncode, 0, process.stderr.decode())
 
-    def test_the_cpp_program_of_each_release_passes(self):
-        for suffix in SUFFIXES:
-            with self.subTest(suffix):
-                self.assert_passes(servers.run(os.environ[f"OURO_PUBLIC_API_{suffix}"], self.node.address,
-                                               self.security, servers.temporary_directory(self.addCleanup)))
+    def test_the_cpp_program_passes(self):
+        self.assert_passes(servers.run(os.environ["OURO_PUBLIC_API"], self.node.address, self.security,
+                                       servers.temporary_directory(self.addCleanup)))
 
-    def test_the_python_program_of_each_release_passes(self):
-        for suffix in SUFFIXES:
-            with self.subTest(suffix):
-                program = pathlib.Path(__file__).with_name(f"python_client_{suffix}.py")
-                self.assert_passes(servers.run(sys.executable, "-B", program, self.node.address, self.security,
-                                               PYTHONPATH=str(servers.ROOT / "clients/python/src"), PYTHONOPTIMIZE=""))
+    def test_the_python_program_passes(self):
+        program = pathlib.Path(__file__).with_name("python_client.py")
+        self.assert_passes(servers.run(sys.executable, "-B", program, self.node.address, self.security,
+                                       PYTHONPATH=str(servers.ROOT / "clients/python/src"), PYTHONOPTIMIZE=""))
 
 
 class PythonSignatures(unittest.TestCase):
-    def test_no_name_or_parameter_of_a_release_was_removed(self):
+    def test_no_name_or_parameter_of_the_release_was_removed(self):
         module = python_signatures.load(servers.ROOT)
-        for version in VERSIONS:
-            released = (GOLDEN / f"python-client-{version}.txt").read_text().splitlines()
-            self.assertEqual([line for line in released if not python_signatures.holds(module, line)], [], version)
+        released = (GOLDEN / f"python-client-{PREVIOUS.version}.txt").read_text().splitlines()
+        self.assertEqual([line for line in released if not python_signatures.holds(module, line)], [])
 
     def test_the_comparison_accepts_additions_and_nothing_else(self):
         def holds(function):

@@ -13,8 +13,8 @@ def headers_of(operation: str) -> dict[str, str]:
     return {"X-Amz-Target": f"{service}_20120810.{operation}", "Content-Type": "application/x-amz-json-1.0"}
 
 
-def call(node: Server, operation: str, **request: Any) -> dict:
-    response = node.ask("POST", "/", json.dumps(request), headers_of(operation))
+def call(node: Server, operation: str, endpoint: str = "/", **request: Any) -> dict:
+    response = node.ask("POST", endpoint, json.dumps(request), headers_of(operation))
     assert response.status == 200, f"{operation} on {node.name}: {response!r}"
     return response.json()
 
@@ -34,17 +34,18 @@ def definition(name: str, keys: list[str], types: dict[str, str], **more: Any) -
             **more}
 
 
-def create_table(node: Server, request: dict) -> None:
+def create_table(node: Server, request: dict, endpoint: str = "/") -> None:
     """Retries a 503, as the AWS SDKs do: creating the bucket of the first table can time out on a busy machine."""
     def is_created() -> bool:
-        response = node.ask("POST", "/", json.dumps(request), headers_of("CreateTable"))
+        response = node.ask("POST", endpoint, json.dumps(request), headers_of("CreateTable"))
         assert response.status in (200, 503) or b"ResourceInUseException" in response.body, response
         return response.status != 503
 
     name = request["TableName"]
     servers.wait_until(is_created, f"table {name} is created")
-    servers.wait_until(lambda: call(node, "DescribeTable", TableName=name)["Table"]["TableStatus"] == "ACTIVE",
-                       f"table {name} is active")
+    servers.wait_until(
+        lambda: call(node, "DescribeTable", endpoint, TableName=name)["Table"]["TableStatus"] == "ACTIVE",
+        f"table {name} is active")
 
 
 def items(node: Server, operation: str, **request: Any) -> list[dict]:

@@ -5,10 +5,16 @@ import shutil
 import time
 
 import servers
+from releases import BASE_LEVEL, REMOVED_SETTINGS
 
 NAMES = ["n1", "n2", "n3"]
 WRITTEN_AT = 1_735_689_600  # 2025-01-01, by the clocks of the nodes that wrote it
 LONGEST_TTL = 999_999_999
+# A restarted node dials its former addresses. These ports are above those that other tests choose
+# and those that Linux gives to clients.
+FIRST_PORT = 61770
+# What the bucket `events` has after the recorded watch cursor.
+CHANGES = {"log0": "put", "log1": "put", "log2": "put", "log3": "put", "table0": "delete"}
 
 # A node that is started under libfaketime hangs.
 CLOCK_SOURCE = """\
@@ -38,10 +44,12 @@ def clock_set_to(unix_seconds: int, directory: pathlib.Path) -> dict[str, str]:
 
 
 def copy_golden(release, add_cleanup, folder="."):
-    """A private copy: git does not keep the permissions that a node requires."""
+    """A private copy, without removed settings. git does not keep the permissions that a node requires."""
     root = shutil.copytree(release.cluster / folder, servers.temporary_directory(add_cleanup) / "cluster")
     for path in (root, *root.rglob("*")):
         path.chmod(0o700 if path.is_dir() else 0o600)
+    for config in root.glob("*.toml"):
+        config.write_text(re.sub(rf"(?m)^({'|'.join(REMOVED_SETTINGS)}) *=.*\n", "", config.read_text()))
     return root
 
 
@@ -49,7 +57,7 @@ def golden_servers(release, add_cleanup, folder="."):
     """The stopped nodes of a private copy, on free ports. `folder` selects another cluster than the main one."""
     root = copy_golden(release, add_cleanup, folder)
     nodes = servers.new_servers(root, sorted(path.stem for path in root.glob("n?.toml")))
-    shift = nodes[0].port - release.expected["first_port"]
+    shift = nodes[0].port - int(re.search(r"http_port = (\d+)", nodes[0].config.read_text())[1])
     for node in nodes:
         add_cleanup(node.kill)
         config = node.config.read_text().replace("127.0.0.1", node.host)
@@ -66,6 +74,21 @@ def renew_certificate(node):
     shutil.copytree(node.root / "security" / "nodes" / node.name, node.root / f"{node.name}-peer")
     servers.secure([node], servers.CURRENT)
     return f'peer_cert_file = "{node.name}-peer/node.crt"\npeer_key_file = "{node.name}-peer/node.key"\n'
+
+
+def start_golden(nodes: list[servers.Server], **environment: str) -> None:
+    """Starts golden nodes together on the current build."""
+    for node in nodes:
+        node.launch(servers.CURRENT, **environment)
+    wait_until_serving(nodes)
+
+
+def wait_until_serving(nodes: list[servers.Server]) -> None:
+    """Waits for launched golden nodes. They serve once the level has risen by itself, and no further."""
+    servers.wait_until_started(nodes)
+    servers.wait_until_connected(nodes)
+    levels = {node.feature_level() for node in nodes}
+    assert levels == {BASE_LEVEL}, f"the nodes serve at feature levels {levels}"
 
 
 def follow_watch(node, bucket, cursor, count):

@@ -8,7 +8,7 @@ import pathlib
 import history_steps as steps
 import servers
 from dynamodb_calls import call, create_table, definition, items
-from golden_cluster import clock_set_to, copy_golden, follow_watch, golden_servers
+from golden_cluster import clock_set_to, copy_golden, follow_watch, golden_servers, start_golden
 from history_commands import BackupLog, now_us, restorable_time, run_trigger, time_text
 from history_steps import EVENTUAL, STRONG, TABLE
 from releases import Release
@@ -84,16 +84,11 @@ def without_additions(found: object, recorded: object) -> object:
 class StoppedNode:
     """A base of test cases. Each test gets its own copy of the node in a `folder` of `release`."""
 
-    raises_level = False
-
     def setUp(self) -> None:
-        level = servers.highest_level_above(self.release.level) if self.raises_level else None
         self.expected = self.release.expected[self.folder]
         [self.node] = nodes = golden_servers(self.release, self.addCleanup, self.folder)
         self.clock = clock_set_to(self.expected["stopped_us"] // 10**6 + DOWNTIME_SECONDS, self.node.root)
-        servers.start(nodes, CURRENT, **self.clock)
-        if level:
-            servers.raise_feature_level(nodes, level)
+        start_golden(nodes, **self.clock)
         steps.wait_until_available(self.node)
 
     def assert_unchanged(self, found: object, recorded: object) -> None:

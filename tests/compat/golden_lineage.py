@@ -14,6 +14,7 @@ import history_steps as steps
 import servers
 from golden_cluster import copy_golden
 from golden_history import NAMES, StoppedNode
+from golden_model import ENTRIES_PER_SNAPSHOT
 from history_commands import BackupLog, now_us, restorable_time, run_trigger, triggering
 from history_steps import EVENTUAL, ITEMS, STRONG, TABLE
 from observed_interface import field_facts
@@ -25,7 +26,6 @@ RESTORED, CONVERTED, TRUNCATED = STRONG, EVENTUAL, "document"
 STOPPED, CONVERTED_LAST = "stopped", "converted-last"
 TRIGGERS = f"dynamodb/{TABLE}"
 REPORTED_LAG_SECONDS = 3600
-ENTRIES_PER_SNAPSHOT = 256
 
 
 def log_in(root: pathlib.Path, binary: str, **clock: str) -> BackupLog:
@@ -96,6 +96,8 @@ def write_cluster(release: Release, binary: str, nodes: list[Server], output: pa
         assert node.put("k", b"v", bucket=bucket).status == 201
     expected = {"dead_letters": reject_records(node, 0, clock)}
     expected["times"] = write_lives(node, log_in(output, binary, **clock), clock)
+    if release.has_merged_hints:
+        node.call("PUT", f"/v1/triggers/triggers/{TRIGGERS}/mirror", {})  # a report counts the dead letters
     write_metadata_snapshot(node)
     node.call("PUT", f"/v1/triggers/triggers/{TRIGGERS}/lagging", {"lag_seconds": REPORTED_LAG_SECONDS})
     convert(node, CONVERTED_LAST, clock)
@@ -121,6 +123,8 @@ class Lineage(StoppedNode):
         self.assertCountEqual(lags, ["mirror", "lagging"])
         self.assertEqual([int(lags[name]) // REPORTED_LAG_SECONDS for name in ("mirror", "lagging")], [0, 1])
         self.assertEqual(converted_from(self.node), self.expected["converted_from"])
+        if self.release.has_merged_hints:
+            self.assertEqual(self.node.metric("ouro_trigger_dead_letters"), len(self.expected["dead_letters"]))
 
     def test_the_trigger_continues_after_its_dead_letters(self) -> None:
         steps.assert_records(self, run_trigger(CURRENT, self.node, 2, **self.clock), [1, 2])
@@ -161,6 +165,9 @@ class PartialBases:
         whole, *partial = sorted(self.log.report("list")["backups"], key=lambda backup: backup["id"])
         self.assertEqual((whole["origin"], whole["partial"]), ("follow", False))
         self.assertEqual({(backup["origin"], backup["partial"]) for backup in partial}, {("follow", True)})
+        if self.release.has_merged_hints:
+            self.assertEqual([backup["builds_on"] for backup in partial],
+                             [backup["id"] for backup in (whole, *partial[:-1])])
         self.log.report("verify")
         for step, at in enumerate(self.times):
             output_of(self.log.restore(self.node, at))

@@ -5,7 +5,7 @@ Each region was stopped with writes that the other lacks.
 import json
 
 import servers
-from golden_cluster import golden_servers
+from golden_cluster import golden_servers, wait_until_serving
 from golden_types import update
 from servers import CURRENT, output_of
 from stored_values import bytes_of, query_keys, read_values, scan_values
@@ -111,16 +111,13 @@ class Regions:
     """Checks of the regions of `release`."""
 
     old_nodes = ()  # the names of those that still run the release
-    raises_level = False
 
     @classmethod
     def setUpClass(cls):
-        level = servers.highest_level_above(cls.release.level) if cls.raises_level else None
         cls.nodes = golden_servers(cls.release, cls.addClassCleanup, "regions")
-        servers.start_each({node: cls.release.binary if node.name in cls.old_nodes else CURRENT for node in cls.nodes})
-        servers.wait_until_connected(cls.nodes)
-        if level:
-            servers.raise_feature_level(cls.nodes, level)
+        for node in cls.nodes:
+            node.launch(cls.release.binary if node.name in cls.old_nodes else CURRENT)
+        wait_until_serving(cls.nodes)
         synchronize(cls.nodes)
         servers.wait_until_available(cls.nodes, "strong")
 

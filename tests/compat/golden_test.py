@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """The current build opens and serves everything that a release stored or gave to its clients.
 
-The data is in tests/golden/cluster-VERSION; make_golden.py shows what was written.
+The data is in tests/golden/cluster-VERSION; make_golden.py shows what was written. All members start together, and
+start_test.py has the other ways to start.
 """
 import json
 import unittest
@@ -9,25 +10,27 @@ import unittest
 import servers
 from dynamodb_calls import create_table
 from golden_additions import AccessChecks, StrongChecks
-from golden_cluster import NAMES, copy_golden, follow_watch, golden_servers
+from golden_cluster import CHANGES, NAMES, copy_golden, golden_servers, start_golden
+from golden_composite_keys import CompositeKeyChecks
+from golden_continuity import Continuity
 from golden_documents import DocumentChecks
 from golden_history import History
 from golden_indexes import IndexChecks
 from golden_large_values import LargeValueChecks
 from golden_lineage import Lineage
+from golden_model import assert_model, assert_values
+from golden_raised import Raised
 from golden_regions import DefaultRegions, Regions
 from golden_sessions import SessionChecks
 from golden_strong_indexes import StrongIndexChecks
 from golden_tables import ENCRYPTED_TABLE, TableChecks
 from golden_transfer import Transfer
-from golden_types import TypeChecks
+from golden_types import DOCUMENT, TypeChecks
 from make_golden_additions import AUTOPILOT
-from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0
+from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0
 from servers import CURRENT
 from shard_load import has_grown
 from stored_values import bytes_of, content_of, escape, read_values, unexpired
-
-CHANGES = {"log0": "put", "log1": "put", "log2": "put", "log3": "put", "table0": "delete"}
 
 
 def expected_keys(release, bucket):
@@ -100,27 +103,13 @@ class Cluster:
     def setUpClass(cls):
         cls.expected = cls.release.expected
         cls.nodes = golden_servers(cls.release, cls.addClassCleanup)
-        # While n3 is down its hints stay pending, and the cluster cannot close earlier boots, after
-        # which a watch cursor of this age is rightly too old.
-        servers.start(cls.nodes[:2], CURRENT)
-        servers.wait_until_connected(cls.nodes[:2])
-        cls.changes = follow_watch(cls.nodes[1], "events", cls.expected["watch_cursor"], len(CHANGES))
-        servers.wait_until(
-            lambda: sum(node.metric("ouro_hints") for node in cls.nodes[:2]), "hints are counted")
-        servers.start(cls.nodes[2:], CURRENT)
-        servers.wait_until_connected(cls.nodes)
+        start_golden(cls.nodes)
         for node in cls.nodes:
             servers.synchronize(node)
 
     def test_every_node_returns_every_value_with_its_etag_type_dates_and_metadata(self):
         for node in self.nodes:
-            for record in self.expected["keys"]:
-                if record["bucket"] == "contexts":
-                    continue
-                with self.subTest(node=node.name, bucket=record["bucket"], key=record["key"]):
-                    # With r=1 a replica responds from its own copy, so all copies are checked.
-                    found = read_values(node, record["bucket"], record["key"], "?r=1&pr=1")
-                    self.assertEqual(found, unexpired(record["values"]))
+            assert_values(self, self.release, node)
 
     def test_listings_omit_deleted_and_expired_keys_and_dropped_buckets(self):
         for bucket in ("plain", "carts", "single", "pair", "dropped", "emptied"):
@@ -164,8 +153,15 @@ class Cluster:
                 self.assertEqual(keys if order == "key" else sorted(keys),
                                  list(expected_keys(self.release, "paged")))
 
-    def test_a_watch_cursor_yields_the_changes_made_after_it(self):
-        self.assertEqual(self.changes, CHANGES)
+    def test_a_watch_cursor_is_too_old_or_yields_only_changes_made_after_it(self):
+        """With all members up, the cluster closes their earlier boots, which ends such a cursor."""
+        response = self.nodes[1].ask(
+            "GET", f"/v1/watch/events?feed=longpoll&timeout=5000&since={self.expected['watch_cursor']}")
+        if response.status != 200:
+            self.assertEqual(response.json()["code"], "cursor_too_old", response)
+            return
+        events = {event["key"]: event["event"] for event in response.json()["events"]}
+        self.assertLessEqual(events.items(), CHANGES.items())
 
     def test_an_export_file_is_imported(self):
         node = self.nodes[0]
@@ -188,31 +184,14 @@ class Cluster:
             self.assertEqual(node.put(node.name, b"new", bucket="new", query="?w=3").status, 201)
             self.assertEqual(self.nodes[0].get(node.name, "new").body, b"new")
 
-
-class AtTheHighestLevel:
-    """Repeats the checks of a Cluster after the feature level is raised and every node has restarted."""
-
-    @classmethod
-    def setUpClass(cls):
-        level = servers.highest_level_above(cls.release.level)
-        super().setUpClass()
-        servers.raise_feature_level(cls.nodes, level)
-        for node in cls.nodes:
+    def test_with_the_highest_level_raised_by_hand_and_a_restart_the_data_is_unchanged(self):
+        servers.raise_feature_level(self.nodes, servers.highest_level())
+        for node in self.nodes:
             node.stop()
-        servers.start(cls.nodes, CURRENT)
-        servers.wait_until_connected(cls.nodes)
-        for node in cls.nodes:
-            servers.synchronize(node)
-
-    def test_a_watch_cursor_yields_the_changes_made_after_it(self):
-        """By now the cursor may be too old, but it may not be misread."""
-        response = self.nodes[1].ask(
-            "GET", f"/v1/watch/events?feed=longpoll&timeout=5000&since={self.expected['watch_cursor']}")
-        if response.status != 200:
-            self.assertEqual(response.json()["code"], "cursor_too_old", response)
-            return
-        events = {event["key"]: event["event"] for event in response.json()["events"]}
-        self.assertLessEqual(events.items(), CHANGES.items())
+        servers.start(self.nodes, CURRENT)
+        servers.wait_until_connected(self.nodes)
+        self.assertEqual({node.feature_level() for node in self.nodes}, {servers.highest_level()})
+        assert_model(self, self.release, self.nodes)
 
 
 class Files010(Files, unittest.TestCase):
@@ -227,20 +206,12 @@ class Cluster010(Cluster, unittest.TestCase):
         self.assertEqual((result["status"], result["value"]), (200, "readable"))
 
 
-class Cluster010AtTheHighestLevel(AtTheHighestLevel, Cluster010):
-    pass
-
-
 class Files020(Files, unittest.TestCase):
     release = V0_2_0
 
 
 class Cluster020(StrongChecks, AccessChecks, Cluster, unittest.TestCase):
     release = V0_2_0
-
-
-class Cluster020AtTheHighestLevel(AtTheHighestLevel, Cluster020):
-    pass
 
 
 class Grown020(StrongChecks, unittest.TestCase):
@@ -253,8 +224,7 @@ class Grown020(StrongChecks, unittest.TestCase):
     def setUpClass(cls):
         cls.expected = cls.release.expected
         cls.nodes = golden_servers(cls.release, cls.addClassCleanup)
-        servers.start(cls.nodes, CURRENT)
-        servers.raise_feature_level(cls.nodes, servers.highest_level())
+        start_golden(cls.nodes)
         for bucket, shards in cls.grown.items():
             servers.output_of(cls.nodes[0].command("bucket", "set", bucket, f"shards={shards}"))
             servers.wait_until(lambda: has_grown(cls.nodes[0], bucket, shards), f"{bucket} has grown")
@@ -286,24 +256,12 @@ class Cluster030(TypeChecks, Cluster020):
             self.assertEqual(found[field], self.expected["last_backup"][field])
 
 
-class Cluster030AtTheHighestLevel(AtTheHighestLevel, Cluster030):
-    pass
-
-
 class Regions030(Regions, unittest.TestCase):
     release = V0_3_0
 
 
-class Regions030AtTheHighestLevel(Regions030):
-    raises_level = True
-
-
 class Transfer030(Transfer, unittest.TestCase):
     release = V0_3_0
-
-
-class Transfer030AtTheHighestLevel(Transfer030):
-    raises_level = True
 
 
 class Files040(Files, unittest.TestCase):
@@ -328,10 +286,6 @@ class Cluster040(IndexChecks, DocumentChecks, SessionChecks, Cluster030):
         servers.wait_until(lambda: node.get("locked", "restored").body == b"half restored", "the key is served")
 
 
-class Cluster040AtTheHighestLevel(AtTheHighestLevel, Cluster040):
-    pass
-
-
 class RebuiltCluster040(unittest.TestCase):
     release = V0_4_0
 
@@ -347,16 +301,8 @@ class Regions040(DefaultRegions, unittest.TestCase):
     release = V0_4_0
 
 
-class Regions040AtTheHighestLevel(Regions040):
-    raises_level = True
-
-
 class Transfer040(Transfer, unittest.TestCase):
     release = V0_4_0
-
-
-class Transfer040AtTheHighestLevel(Transfer040):
-    raises_level = True
 
 
 class Files050(Files, unittest.TestCase):
@@ -378,10 +324,6 @@ class Cluster050(TableChecks, StrongIndexChecks, LargeValueChecks, Cluster040):
         self.assertEqual({scrub["state"] for report in reports for scrub in report["scrubs"]}, {"paused"})
 
 
-class Cluster050AtTheHighestLevel(AtTheHighestLevel, Cluster050):
-    pass
-
-
 class Grown050(TableChecks, StrongIndexChecks, Grown020):
     release = V0_5_0
     grown = {**Grown020.grown, "members": 4, "dynamodb": 8}
@@ -395,16 +337,8 @@ class Regions050(Regions040):
     release = V0_5_0
 
 
-class Regions050AtTheHighestLevel(Regions050):
-    raises_level = True
-
-
 class Transfer050(Transfer040):
     release = V0_5_0
-
-
-class Transfer050AtTheHighestLevel(Transfer050):
-    raises_level = True
 
 
 class Files060(Files050):
@@ -413,10 +347,6 @@ class Files060(Files050):
 
 class Cluster060(Cluster050):
     release = V0_6_0
-
-
-class Cluster060AtTheHighestLevel(AtTheHighestLevel, Cluster060):
-    pass
 
 
 class Grown060(Grown050):
@@ -431,24 +361,12 @@ class Regions060(Regions040):
     release = V0_6_0
 
 
-class Regions060AtTheHighestLevel(Regions060):
-    raises_level = True
-
-
 class Transfer060(Transfer040):
     release = V0_6_0
 
 
-class Transfer060AtTheHighestLevel(Transfer060):
-    raises_level = True
-
-
 class History060(History, unittest.TestCase):
     release = V0_6_0
-
-
-class History060AtTheHighestLevel(History060):
-    raises_level = True
 
 
 class Files070(Files050):
@@ -457,18 +375,6 @@ class Files070(Files050):
 
 class Cluster070(Cluster050):
     release = V0_7_0
-
-
-class Cluster070AtTheHighestLevel(AtTheHighestLevel, Cluster070):
-    pass
-
-
-class EncryptionReports070(unittest.TestCase):
-    def test_the_stored_report_of_a_member_that_is_down_permits_an_encrypted_table(self) -> None:
-        nodes = golden_servers(V0_7_0, self.addCleanup)[:2]
-        servers.start(nodes, CURRENT)
-        servers.wait_until_connected(nodes)
-        create_table(nodes[0], ENCRYPTED_TABLE)
 
 
 class Grown070(Grown050):
@@ -483,32 +389,69 @@ class Regions070(Regions040):
     release = V0_7_0
 
 
-class Regions070AtTheHighestLevel(Regions070):
-    raises_level = True
-
-
 class Transfer070(Transfer040):
     release = V0_7_0
-
-
-class Transfer070AtTheHighestLevel(Transfer070):
-    raises_level = True
 
 
 class History070(History, unittest.TestCase):
     release = V0_7_0
 
 
-class History070AtTheHighestLevel(History070):
-    raises_level = True
-
-
 class Lineage070(Lineage, unittest.TestCase):
     release = V0_7_0
 
 
-class Lineage070AtTheHighestLevel(Lineage070):
-    raises_level = True
+class Files080(Files050):
+    release = V0_8_0
+
+    def test_a_document_is_stored_as_its_text(self) -> None:
+        root = copy_golden(self.release, self.addCleanup)
+        dump = servers.run(CURRENT, "engine", "dump", root / "n1" / "data", "--table", "data",
+                           "--encryption-key-file", root / "security/master.key")
+        self.assertIn(DOCUMENT[DOCUMENT.index('"nested"'):].encode(), servers.output_of(dump))
+
+
+class Cluster080(CompositeKeyChecks, Cluster050):
+    release = V0_8_0
+
+
+class EncryptionReports080(unittest.TestCase):
+    def test_the_stored_report_of_a_member_that_is_down_permits_an_encrypted_table(self) -> None:
+        nodes = golden_servers(V0_8_0, self.addCleanup)[:2]
+        start_golden(nodes)
+        create_table(nodes[0], ENCRYPTED_TABLE)
+
+
+class Grown080(Grown050):
+    release = V0_8_0
+
+
+class RebuiltCluster080(RebuiltCluster040):
+    release = V0_8_0
+
+
+class Regions080(Regions040):
+    release = V0_8_0
+
+
+class Transfer080(Transfer040):
+    release = V0_8_0
+
+
+class History080(History, unittest.TestCase):
+    release = V0_8_0
+
+
+class Lineage080(Lineage, unittest.TestCase):
+    release = V0_8_0
+
+
+class Continuity080(Continuity, unittest.TestCase):
+    release = V0_8_0
+
+
+class Raised080(Raised, unittest.TestCase):
+    pass
 
 
 if __name__ == "__main__":

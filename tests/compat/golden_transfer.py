@@ -4,7 +4,7 @@ n2 is replacing n1, the only other node, so in the end it serves exactly what it
 """
 import servers
 from golden_cluster import golden_servers
-from releases import Release
+from releases import BASE_LEVEL, Release
 from servers import CURRENT, output_of
 from stored_values import query_keys, scan_values
 
@@ -76,22 +76,16 @@ class Transfer:
     """Checks of the interrupted transfer of `release`."""
 
     old_nodes = ()  # the names of those that still run the release
-    raises_level = False
 
     def test_the_transfer_finishes_with_every_key_and_with_the_writes_made_meanwhile(self):
         nodes = source, receiver = golden_servers(self.release, self.addCleanup, "transfer")
         self.assertEqual(len(stored_keys(CURRENT, receiver, "data")), self.release.expected["transfer"]["received"])
-        # Finding the level starts a cluster, which would take longer than the transfer.
-        level = servers.highest_level_above(self.release.level) if self.raises_level else None
         for node in nodes:
             node.launch(self.release.binary if node.name in self.old_nodes else CURRENT,
                         OURO_TRANSFER_MIB_PER_SECOND="1")
         wait_for_source(source, source.is_ready, "the source is ready")
         receiver.wait_until_ready()
-        if level:
-            servers.raise_feature_level([receiver], level)
-            wait_for_source(source, lambda: source.ask("GET", "/v1/cluster").json().get("feature_level") == level,
-                            f"the source reports feature level {level}")
+        self.assertEqual(receiver.feature_level(), BASE_LEVEL)
         expected = values_of(self.release)
         for deleted, replaced in zip(KEYS[::500], KEYS[1::500]):
             servers.wait_until(lambda: receiver.delete(deleted, BUCKET).status in (204, 404), "a delete succeeds")

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints what a release adds to the interface: one fact per line, under the stage that shows it.
+"""Prints the interface of a release: one fact per line, under the stage that shows it.
 
 usage: tests/compat/interface.py BINARY SOURCES > tests/golden/interface-VERSION.txt
 """
@@ -18,7 +18,7 @@ from observed_query_interface import QueryObserver
 from observed_regional_interface import RegionalObserver
 from observed_secure_interface import SecureObserver
 from observed_table_interface import TableObserver
-from releases import GOLDEN, RELEASES, Release, release_of
+from releases import PREVIOUS
 
 SCENARIOS = (Observer, SecureObserver, RegionalObserver, QueryObserver, TableObserver, HistoryObserver)
 RECORDING_RUNS = 4
@@ -29,10 +29,9 @@ def collect(binary, sources, is_complete, settling_seconds=0):
     """The facts of a binary by stage; see Observer for the last two parameters."""
     declared = (command_facts(servers.run(binary, "completion", "fish").stdout.decode())
                 | source_error_facts(sources, UNPROVOKED_ERRORS))
-    for release in RELEASES:
-        with contextlib.ExitStack() as stack:
-            root = copy_golden(release, stack.callback)
-            declared.update(*(setting_facts(binary, values, root) for values in release.settings.values()))
+    with contextlib.ExitStack() as stack:
+        root = copy_golden(PREVIOUS, stack.callback)
+        declared.update(*(setting_facts(binary, values, root) for values in PREVIOUS.settings.values()))
 
     def observe(scenario):
         with contextlib.ExitStack() as stack:
@@ -57,11 +56,6 @@ def parse(text):
     return stages
 
 
-def added_by(release: Release) -> dict[str, set[str]]:
-    """The recorded facts that no earlier release has, by stage."""
-    return parse((GOLDEN / f"interface-{release.version}.txt").read_text())
-
-
 def removed(released, current):
     """The released facts that no stage of the current build shows. Additions do not matter."""
     return sorted(set().union(*released.values()) - set().union(*current.values()))
@@ -78,14 +72,11 @@ def record(binary, sources):
     """Lists only what every run shows in a steady state, so that the test is not a race."""
     runs = [collect(binary, sources, lambda stage, facts: True, SETTLING_SECONDS)
             for _ in range(RECORDING_RUNS)]
-    earlier = {fact for release in RELEASES[:RELEASES.index(release_of(binary))]
-               for facts in added_by(release).values() for fact in facts}
     listed = set()
     for stage in runs[0]:
         facts = set.intersection(*(run[stage] for run in runs)) - listed
         listed |= facts
-        if added := without_implied(facts) - earlier:
-            print(f"[{stage}]", *sorted(added), sep="\n")
+        print(f"[{stage}]", *sorted(without_implied(facts)), sep="\n")
 
 
 if __name__ == "__main__":

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Everything in each release's interface is still there. Additions pass and removals fail.
+"""Everything in the previous release's interface is still there. Additions pass and removals fail.
 
-The lists are tests/golden/interface-VERSION.txt, each with what its release added, as interface.py printed it.
+The list is tests/golden/interface-VERSION.txt, as interface.py printed it.
 """
 import copy
+import re
 import time
 import unittest
 
@@ -11,9 +12,16 @@ import interface
 import servers
 from declared_interface import command_facts, metric_facts, openapi_facts
 from observed_interface import field_facts
-from releases import RELEASES
+from releases import GOLDEN, PREVIOUS
 
-RELEASED = {release.version: interface.added_by(release) for release in RELEASES}
+REMOVED = re.compile("|".join((
+    # Removed on purpose. The changelog has the upgrade step.
+    r"query[-_]plus[-_]literal",
+    # Values that only clusters below level 8 returned.
+    r"^response GET /v1/buckets/\{bucket\}/size 200 body \.accuracy = lower_bound$",
+    r"^response GET /v1/cluster 200 body \.founding null$")))
+RELEASED = {stage: {fact for fact in facts if not REMOVED.search(fact)} for stage, facts in
+            interface.parse((GOLDEN / f"interface-{PREVIOUS.version}.txt").read_text()).items()}
 SAMPLING_SECONDS = 60
 
 
@@ -23,14 +31,11 @@ class Interface(unittest.TestCase):
 
         def is_complete(stage, facts):
             deadline = deadlines.setdefault(stage, time.monotonic() + SAMPLING_SECONDS)
-            return (all(stages.get(stage, set()) <= facts for stages in RELEASED.values())
-                    or time.monotonic() > deadline)
+            return RELEASED.get(stage, set()) <= facts or time.monotonic() > deadline
 
         current = interface.collect(servers.CURRENT, servers.ROOT, is_complete)
-        for version, released in RELEASED.items():
-            with self.subTest(release=version):
-                if removed := interface.removed(released, current):
-                    self.fail(f"removed since {version}:\n" + "\n".join(removed))
+        if removed := interface.removed(RELEASED, current):
+            self.fail(f"removed since {PREVIOUS.version}:\n" + "\n".join(removed))
 
 
 class Comparison(unittest.TestCase):

@@ -4,10 +4,12 @@
 usage: tests/compat/make_golden.py BINARY DIRECTORY
 
 BINARY is a release that releases.py lists. The cluster uses the features that this release has.
-From 0.3.0 on, the folders regions/ and transfer/ hold two more clusters. 0.6.0 adds history/, and 0.7.0 lineage/.
+From 0.3.0 on, the folders regions/ and transfer/ hold two more clusters. 0.6.0 adds history/, 0.7.0 lineage/,
+and 0.8.0 continuity/, level-7/ and lost-member/.
 The cluster stores the path of its backups, so record in a temporary DIRECTORY and move it afterwards.
 
 A node may flush its log by itself. golden_test.py then fails for want of an unflushed log: record again.
+Run no test of a golden cluster meanwhile: its nodes dial the ports of the recording.
 
 The nodes run with their clocks set to 2025-01-01, which needs a C compiler. Short TTLs, hints and
 cursors are then already old wherever golden_test.py runs, so the date does not affect its result.
@@ -21,11 +23,14 @@ import shutil
 import sys
 import tempfile
 
+import golden_composite_keys
+import golden_continuity
 import golden_documents
 import golden_history
 import golden_indexes
 import golden_large_values
 import golden_lineage
+import golden_raised
 import golden_regions
 import golden_sessions
 import golden_strong_indexes
@@ -34,14 +39,11 @@ import golden_transfer
 import golden_types
 import make_golden_additions as additions
 import servers
-from golden_cluster import LONGEST_TTL, NAMES, WRITTEN_AT, clock_set_to
-from releases import Release, release_of
+from golden_cluster import FIRST_PORT, LONGEST_TTL, NAMES, WRITTEN_AT, clock_set_to
+from releases import V0_8_0, Release, release_of
 from servers import Server, output_of
 from stored_values import bytes_of, escape, read_values
 
-# A restarted node dials its former addresses. These ports are above those that other tests choose
-# and those that Linux gives to clients.
-FIRST_PORT = 61770
 CERTIFICATE_DAYS = 36_500
 
 BUCKETS = {
@@ -212,12 +214,28 @@ def write_with_all_nodes_up(release, writer, nodes):
                                    "cursor": page["cursor"]} for order, page in pages.items()}}
 
 
+def keys_only_on(node: Server, writer: Writer, prefix: str, candidates: int) -> list[str]:
+    """Keys of the bucket `single` whose replica is `node`."""
+    return [key for key in (f"{prefix}{number}" for number in range(candidates))
+            if writer.server.call("GET", f"/v1/ring/locate/single/{key}")["primary"] == node.name]
+
+
+def write_merged_hints(writer: Writer, down: Server) -> None:
+    """Several writes of each key. The hints of `single` have values, and that of `plain` is a reference."""
+    replaced, siblings, deleted, *_ = keys_only_on(down, writer, "merged", 40)
+    for bucket, key in (("single", replaced), ("single", deleted), ("plain", "merged")):
+        for number in range(3):
+            context = writer.put(bucket, key, f"write {number}", idempotency_key=f"{key}-{number}")
+        if key == deleted:
+            writer.delete(bucket, key, context=context)
+    writer.put_concurrently("single", siblings, ["left", "right"])
+
+
 def write_hints(writer, down):
     """Returns the keys whose only copy is a hint."""
     writer.put("plain", "hinted", "two replicas and a hint")
     writer.delete("plain", "hinted-delete")
-    keys = [key for key in (f"hinted{number}" for number in range(12))
-            if writer.server.call("GET", f"/v1/ring/locate/single/{key}")["primary"] == down.name]
+    keys = keys_only_on(down, writer, "hinted", 12)
     assert keys
     for key in keys:
         writer.put("single", key, "only in a hint")
@@ -258,7 +276,9 @@ def write_typed_hints(release: Release, nodes: list[Server], output: pathlib.Pat
 
 
 def write_level_5_keys(release: Release, nodes: list[Server], place: str) -> None:
-    for module in (golden_tables, golden_strong_indexes, golden_large_values) if release.has_dynamodb else ():
+    """Also those of later levels."""
+    modules = [golden_tables, golden_strong_indexes, golden_large_values] if release.has_dynamodb else []
+    for module in modules + [golden_composite_keys] * release.has_merged_hints:
         if place == "table":
             module.create(nodes)
         module.write(nodes[0], place)
@@ -294,7 +314,7 @@ def write_cluster(release, binary, nodes, output, clock):
         expected.update(additions.write_strong_log(first, LONGEST_TTL))
     buckets = first.call("GET", "/v1/buckets")
     expected.update(defaults=buckets["defaults"], buckets=buckets["buckets"],
-                    owners=first.call("GET", "/v1/ring")["owners"], first_port=FIRST_PORT)
+                    owners=first.call("GET", "/v1/ring")["owners"])
     for node in nodes:
         servers.synchronize(node)
     before = writer.record()
@@ -314,6 +334,8 @@ def write_with_a_node_down(release: Release, nodes: list[Server], before: list[d
     down.stop()
     servers.wait_until_unreachable(down, first)
     expected["only_in_hints"] = write_hints(writer, down)
+    if release.has_merged_hints:
+        write_merged_hints(writer, down)
     keys = {(record["bucket"], record["key"]): record for record in before + writer.record()}
     expected["keys"] = list(keys.values())
     if release.has_strong_buckets:
@@ -360,11 +382,11 @@ def format_expected(expected):
     return "{\n" + ",\n".join(fields) + "\n}\n"
 
 
-def record(write, binary, names, output):
+def record(write, binary, names, output, first_port=FIRST_PORT):
     """Lets `write` run a cluster, kills it, and copies its files to `output`. Returns the result of `write`."""
     output.mkdir()
     with tempfile.TemporaryDirectory(prefix="ouro-golden-") as root:
-        nodes = servers.new_servers(root, names, "127.0.0.1", FIRST_PORT)
+        nodes = servers.new_servers(root, names, "127.0.0.1", first_port)
         try:
             expected = write(binary, nodes, output, clock_set_to(WRITTEN_AT, nodes[0].root))
         finally:
@@ -384,10 +406,14 @@ def main(binary, output):
     for folder, module, applies in (("regions", golden_regions, release.has_regions),
                                     ("transfer", golden_transfer, release.has_regions),
                                     ("history", golden_history, release.has_history),
-                                    ("lineage", golden_lineage, release.has_lineage)):
+                                    ("lineage", golden_lineage, release.has_lineage),
+                                    ("continuity", golden_continuity, release.has_merged_hints)):
         if applies:
             write = functools.partial(module.write_cluster, release)
             expected[folder] = record(write, binary, module.NAMES, output / folder)
+    if release == V0_8_0:
+        record(golden_raised.write_level_7, binary, NAMES, output / "level-7")
+        record(golden_raised.write_lost_member, binary, NAMES[:2], output / "lost-member")
     expected.update(write_configs(release, binary, output))
     (output / "expected.json").write_text(format_expected(expected))
 

@@ -1,8 +1,9 @@
-"""What the checked load does not cover in a cluster of two versions: large values, rebuilds and the current clients."""
+"""What the checked load does not cover in a cluster of two versions: large values, rebuilds, clients and backups."""
 import hashlib
 import sys
 
 import servers
+from older_commands import assert_filled, fill
 from servers import CURRENT, Server, output_of
 
 BUCKETS = ("plain", "strong")
@@ -66,16 +67,12 @@ class MixedVersions:
         output_of(node.command("node", "compact", node.name))
         return any((node.root / node.name).rglob("*.val"))
 
-    def test_large_values_survive_a_downgrade_and_move_to_value_files_after_the_raise(self) -> None:
+    def test_large_values_in_value_files_survive_a_downgrade(self) -> None:
         self.assert_all_readable()
         self.restart(self.nodes[1:], CURRENT)
         self.write("upgraded")
-        self.assertEqual(set(map(self.has_value_files_after_compaction, self.nodes)), {self.release.has_value_files})
-        self.restart(self.nodes, self.release.binary)
-        self.assert_all_readable()
-        self.restart(self.nodes, CURRENT)
-        servers.raise_feature_level(self.nodes, servers.highest_level())
         self.assertTrue(all(map(self.has_value_files_after_compaction, self.nodes)))
+        self.restart(self.nodes, self.release.binary)
         self.assert_all_readable()
 
     def test_a_repaired_node_is_rebuilt_from_nodes_of_the_other_version(self) -> None:
@@ -105,3 +102,22 @@ class MixedVersions:
                         output_of(servers.run(binary, *command, "--node", node.address))
             output_of(servers.run(sys.executable, "-Bc", CLIENT, node.address,
                                   PYTHONPATH=str(servers.ROOT / "clients/python/src")))
+
+
+class ExchangedBackups:
+    """A base of test cases for the command and the nodes of `release`."""
+
+    def test_backups_pass_between_the_release_and_the_current_build(self) -> None:
+        old, [source] = self.release.binary, servers.start_cluster(self.addCleanup, ["n1"], self.release.binary)
+        source.stop()
+        servers.start([source], CURRENT)
+        fill(source)
+        destination = source.root / "backups"
+        for creator, restorer, server in ((old, old, old), (old, old, CURRENT), (old, CURRENT, old),
+                                          (CURRENT, old, old)):
+            with self.subTest(creator=creator, restorer=restorer, server=server):
+                output_of(servers.run(creator, "backup", "create", destination, "--node", source.address))
+                [target] = servers.start_cluster(self.addCleanup, ["n1"], server)
+                output_of(servers.run(restorer, "backup", "restore", destination, "--users", "--node", target.address))
+                assert_filled(self, target)
+                target.stop()

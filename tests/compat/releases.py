@@ -6,6 +6,10 @@ import pathlib
 import subprocess
 
 GOLDEN = pathlib.Path(__file__).resolve().parents[1] / "golden"
+# The lowest feature level at which the current build serves. It raises a cluster from below by itself.
+BASE_LEVEL = 8
+# The upgrade notes have users delete these from their configuration files, and the tests do so in their copies.
+REMOVED_SETTINGS = ("query_plus_literal",)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -76,9 +80,14 @@ class Release:
         """Also partial bases, write stops, dead letters, and the reports of triggers and of encryption."""
         return self.level >= 7
 
+    @property
+    def has_merged_hints(self) -> bool:
+        """Also text records of documents, composite index keys, backup continuity and reports of dead letters."""
+        return self.level >= 8
+
     @functools.cached_property
     def binary(self):
-        """The path of its program, which is built on first use."""
+        """The path of its program, which is built on first use. Only for PREVIOUS."""
         script = pathlib.Path(__file__).with_name("build_release.sh")
         return subprocess.run([script, self.version], stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
 
@@ -93,8 +102,9 @@ class Release:
 
     @property
     def settings(self):
-        """The settings in each of the golden configuration files, by the file's name."""
-        return {name.removesuffix("_settings") + ".toml": values
+        """The settings in each of the golden configuration files that still exist, by the file's name."""
+        return {name.removesuffix("_settings") + ".toml":
+                {setting: value for setting, value in values.items() if setting not in REMOVED_SETTINGS}
                 for name, values in self.expected.items() if name.endswith("_settings")}
 
 
@@ -105,7 +115,9 @@ V0_4_0 = Release("0.4.0", level=4)
 V0_5_0 = Release("0.5.0", level=5)
 V0_6_0 = Release("0.6.0", level=6)
 V0_7_0 = Release("0.7.0", level=7)
-RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0)
+V0_8_0 = Release("0.8.0", level=8)
+RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0)
+PREVIOUS = RELEASES[-1]  # the only one whose programs work with the current build
 
 
 def release_of(binary: str) -> Release:

@@ -16,10 +16,9 @@ class RollingCluster:
         cls.old_level, cls.new_level = cls.release.level, servers.highest_level()
 
     def setUp(self):
-        self.nodes = servers.start_cluster(self.addCleanup, ["n1", "n2", "n3"], self.old_binary,
-                                           self.release.has_security)
+        self.nodes = servers.start_cluster(self.addCleanup, ["n1", "n2", "n3"], self.old_binary, is_secure=True)
         self.root = self.nodes[0].root
-        self.load = CheckedLoad(self.nodes, self.release)
+        self.load = CheckedLoad(self.nodes)
         self.addCleanup(self.load.stop)
         self.load.start()
         self.load.wait_for_progress(20)
@@ -65,8 +64,7 @@ class RollingCluster:
     def new_joiner(self, name):
         [node] = servers.new_servers(self.root, [name])
         self.addCleanup(node.kill)
-        if self.release.has_security:
-            servers.secure([node], self.old_binary)
+        servers.secure([node], self.old_binary)
         servers.write_joiner_config(node, self.nodes[1])
         return node
 

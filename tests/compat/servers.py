@@ -12,7 +12,6 @@ import signal
 import subprocess
 import sys
 import tempfile
-import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "integration"))
@@ -74,11 +73,11 @@ class Server(cluster.Node):
     def security_setting(self):
         return f'security_dir = "security/nodes/{self.name}"\n' if self.tls else ""
 
-    def launch(self, binary, **environment):
+    def launch(self, binary, *options, **environment):
         self.binary = binary
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
-                [binary, "serve", "--config", self.config.name], cwd=self.root, stdout=log,
+                [binary, "serve", "--config", self.config.name, *options], cwd=self.root, stdout=log,
                 stderr=log, stdin=subprocess.DEVNULL, env=environment_with(environment))
 
     def is_running(self):
@@ -187,16 +186,16 @@ def write_single_config(server, settings=""):
 
 def start(servers, binary, **environment):
     """Starts the servers together and waits until each is ready."""
-    start_each(dict.fromkeys(servers, binary), **environment)
-
-
-def start_each(binaries, **environment):
-    """As start(), with a binary for each server."""
-    for server, binary in binaries.items():
+    for server in servers:
         server.launch(binary, **environment)
-    for server in binaries:
+    wait_until_started(servers)
+
+
+def wait_until_started(servers):
+    """Waits until each launched server is ready and accepts its token."""
+    for server in servers:
         server.wait_until_ready()
-    for server in binaries:
+    for server in servers:
         if server.token:
             wait_until_accepted(server)
 
@@ -296,13 +295,6 @@ def highest_level():
     with contextlib.ExitStack() as stack:
         [node] = start_cluster(stack.callback, ["n1"], CURRENT)
         return node.call("GET", "/v1/cluster")["members"][0]["feature_level_max"]
-
-
-def highest_level_above(level: int) -> int:
-    """As highest_level(), but skips the test unless that exceeds `level`."""
-    if highest_level() == level:
-        raise unittest.SkipTest(f"the current build has no feature level above {level}")
-    return highest_level()
 
 
 def raise_feature_level(servers, level):

@@ -1,37 +1,20 @@
 #!/usr/bin/env python3
 """Unusual keys, content types and metadata that a release stored survive export and import, and backup and restore.
 
-The current build is OURO_BINARY. The releases come from build_release.sh, which builds them on first use.
+They are in tests/golden/cluster-VERSION/stored; make_golden_stored.py shows what was written.
 """
 import base64
+import gzip
 import json
 import unittest
 
 import servers
-from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0
+from golden_cluster import golden_servers, start_golden
+from make_golden_stored import BUCKET, TEXTS, encoded
+from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0
 from servers import CURRENT, output_of
 
-BUCKET = "stored"
-TEXTS = ["größe", "first name", " ", "a\r\nb", "\0", "\x7f", '"\\', "%41", "a:b", "Ä", "meta.x", "base64", "\ufeff",
-         "\U0001f600", "a=b;c,d"]
-KEYS = [*(text.encode() for text in TEXTS), b".", b"..", b"a/../b", b"/", b"//a/", b"?key=x", b"#", b"+",
-        bytes(range(256)), b"\xff" * 4096]
-METADATA = [*({text: "v"} for text in TEXTS), *({"name": text} for text in TEXTS), {"name": ""},
-            {":own": "hidden"}, {"a": "1", "A": "2"},
-            {"large": "x" * 65_000}, {"large": "\x01" * 65_000}, {"é" * 32_000: ""},
-            {f"n{number}": "" for number in range(9000)}]
-CONTENT_TYPES = [*TEXTS, "x" * 256]
-RAW_HEADERS = [{"Content-Type": b"text/\xff"}, {"Content-Type": b"\xff" * 256}, {"Ouro-Meta-By": b"Jos\xe9"},
-               {"Ouro-Meta-By": b"\xff" * 30_000}]
 CONTENT = ("status", "value", "value_base64", "content_type", "content_type_base64", "meta", "meta_base64")
-
-
-def encoded(key):
-    return base64.b64encode(key).decode()
-
-
-def put(key, **fields):
-    return {"op": "put", "bucket": BUCKET, "key_base64": encoded(key), "value": "v", **fields}
 
 
 def read(node, keys, bucket=BUCKET):
@@ -41,33 +24,15 @@ def read(node, keys, bucket=BUCKET):
 
 
 class Stored:
-    """One node is filled by `release`, and then runs the current build."""
+    """Checks of the node of `release`."""
 
     @classmethod
     def setUpClass(cls):
-        [cls.node] = servers.start_cluster(cls.addClassCleanup, ["n1"], cls.release.binary)
-        cls.keys = cls.fill(cls.node)
-        cls.old_export = output_of(cls.node.command("export", BUCKET))
-        cls.node.stop()
-        servers.start([cls.node], CURRENT)
+        [cls.node] = nodes = golden_servers(cls.release, cls.addClassCleanup, "stored")
+        cls.keys = list(map(base64.b64decode, (cls.node.root / "keys.txt").read_text().split()))
+        cls.old_export = gzip.decompress((cls.node.root / "export.ndjson.gz").read_bytes())
+        start_golden(nodes)
         cls.stored = read(cls.node, cls.keys)
-
-    @classmethod
-    def fill(cls, node):
-        """Returns the keys that the release accepted."""
-        puts = [*map(put, KEYS), *(put(b"meta-%d" % i, meta=meta) for i, meta in enumerate(METADATA)),
-                *(put(b"type-%d" % i, content_type=text) for i, text in enumerate(CONTENT_TYPES))]
-        [absent] = node.batch([{"op": "get", "bucket": BUCKET, "key": "siblings"}])
-        puts += [put(b"siblings", context=absent["context"], value=str(i), meta=meta)
-                 for i, meta in enumerate(METADATA)]
-        results = node.batch(puts)
-        rejected = {result["code"] for result in results if result["status"] >= 300}
-        assert rejected <= cls.rejections, rejected
-        keys = {base64.b64decode(each["key_base64"]) for each, result in zip(puts, results) if result["status"] < 300}
-        for number, headers in enumerate(RAW_HEADERS):
-            assert node.ask("PUT", f"/v1/kv/{BUCKET}/raw-{number}", b"\xff", headers).status == 201
-            keys.add(b"raw-%d" % number)
-        return sorted(keys)
 
     def assert_same(self, actual, expected):
         self.assertEqual([key[:40] for key in expected if actual[key] != expected[key]], [])
@@ -107,32 +72,34 @@ class Stored:
 
 class Stored010(Stored, unittest.TestCase):
     release = V0_1_0
-    rejections = set()
 
 
 class Stored020(Stored, unittest.TestCase):
     release = V0_2_0
-    rejections = {"bad_meta"}
 
 
-class Stored030(Stored020):
+class Stored030(Stored, unittest.TestCase):
     release = V0_3_0
 
 
-class Stored040(Stored020):
+class Stored040(Stored, unittest.TestCase):
     release = V0_4_0
 
 
-class Stored050(Stored020):
+class Stored050(Stored, unittest.TestCase):
     release = V0_5_0
 
 
-class Stored060(Stored020):
+class Stored060(Stored, unittest.TestCase):
     release = V0_6_0
 
 
-class Stored070(Stored020):
+class Stored070(Stored, unittest.TestCase):
     release = V0_7_0
+
+
+class Stored080(Stored, unittest.TestCase):
+    release = V0_8_0
 
 
 if __name__ == "__main__":

@@ -1,10 +1,8 @@
 #!/usr/bin/env python3
-"""Clusters move between each release and the current build under checked load.
+"""Clusters move between the previous release and the current build under checked load.
 
-The current build is OURO_BINARY. The releases come from build_release.sh, which builds them on first use.
-The option `-k 040` selects the cases of release 0.4.0, and builds no other. `-k 050` also needs 0.4.0, for its command.
+The current build is OURO_BINARY. The release comes from build_release.sh, which builds it on first use.
 """
-import pathlib
 import time
 import unittest
 
@@ -14,14 +12,13 @@ import jwt_issuer
 import key_update_test
 import table_load
 from checked_load import STRICT, value_of
-from golden_regions import DefaultRegions, Regions
+from golden_regions import DefaultRegions
 from golden_transfer import Transfer
 from golden_types import update
 from indexed_load import COUNTER, INDEX, RANKED, STRONG_DOCUMENT
 from mixed_history import MixedHistory
-from mixed_versions import MixedVersions
-from older_commands import ExchangedBackups, OlderCommands
-from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0
+from mixed_versions import ExchangedBackups, MixedVersions
+from releases import PREVIOUS
 from rolling_cluster import FAILED, RollingCluster
 from servers import CURRENT
 from shard_load import has_grown
@@ -29,8 +26,8 @@ from stored_values import query_keys
 from strong_load import ACCOUNTS, BANK, LOCK
 
 
-class Upgrade(RollingCluster):
-    """The checks that apply to every release."""
+class Upgrade(RollingCluster, unittest.TestCase):
+    release = PREVIOUS
 
     def test_the_load_notices_a_lost_write_and_an_undone_delete(self):
         self.load.stop()
@@ -151,39 +148,6 @@ class Upgrade(RollingCluster):
         self.load.wait_for_progress()
         self.assert_nothing_is_lost()
 
-
-class Upgrade010(Upgrade, unittest.TestCase):
-    release = V0_1_0
-
-    def test_authentication_waits_for_the_level_beside_nodes_of_the_release(self):
-        n1 = self.nodes[0]
-        token_file = pathlib.Path(self.root, "admin.token")
-        self.assertEqual(servers.run(CURRENT, "token", "generate", token_file).returncode, 0)
-        n1.config.write_text(f'auth = "permissive"\nadmin_token_file = "{token_file}"\n' + n1.config.read_text())
-        self.restart(n1, CURRENT)
-        admin = n1.with_token(token_file.read_text().strip())
-        self.addCleanup(admin.disconnect)
-        self.assertEqual(admin.ask("GET", "/v1/auth/whoami").status, 401)
-        self.assertIn("users and tokens need feature level 2", n1.log.read_text())
-
-        self.restart(self.nodes[1], CURRENT)
-        refused = self.nodes[1].ask("PUT", "/v1/auth/users/u", '{"roles": []}')
-        self.assertIn("feature level", refused.json()["detail"])
-        self.restart(self.nodes[2], CURRENT)
-        servers.raise_feature_level(self.nodes, self.new_level)
-        servers.wait_until(lambda: admin.ask("GET", "/v1/auth/users").status == 200, "the token is enrolled")
-        self.assert_nothing_is_lost()
-
-
-class KeyUpdates020(key_update_test.PeerKeyUpdates):
-    @classmethod
-    def setUpClass(cls):
-        cls.second_binary = V0_2_0.binary
-
-
-class Upgrade020(Upgrade, unittest.TestCase):
-    release = V0_2_0
-
     def test_a_secure_cluster_is_upgraded_with_one_node_rolled_back(self):
         n1, n2, n3 = self.nodes
         self.restart(n1, CURRENT)
@@ -217,10 +181,6 @@ class Upgrade020(Upgrade, unittest.TestCase):
                           "is not above", "fenced writes are stored"):
             self.assertIn(violation, "\n".join(self.load.violations))
 
-
-class Upgrade030(Upgrade020):
-    release = V0_3_0
-
     def test_nodes_join_and_leave_while_versions_are_mixed_and_after_the_raise(self):
         n1, n2, n3 = self.nodes
         self.restart(n1, CURRENT)
@@ -248,26 +208,6 @@ class Upgrade030(Upgrade020):
         with self.assertRaisesRegex(AssertionError, f"(?s)document {key} .*counter {key} .*set {key} "):
             self.load.verify()
 
-
-class Regions030WithTheFirstUpgraded(Regions, unittest.TestCase):
-    release, old_nodes = V0_3_0, ("n3", "n4")
-
-
-class Regions030WithTheSecondUpgraded(Regions, unittest.TestCase):
-    release, old_nodes = V0_3_0, ("n1", "n2")
-
-
-class Transfer030WithTheSourceUpgraded(Transfer, unittest.TestCase):
-    release, old_nodes = V0_3_0, ("n2",)
-
-
-class Transfer030WithTheReceiverUpgraded(Transfer, unittest.TestCase):
-    release, old_nodes = V0_3_0, ("n1",)
-
-
-class Upgrade040(Upgrade030):
-    release = V0_4_0
-
     def test_indexes_query_cursors_and_session_keys_pass_between_the_versions(self) -> None:
         self.restart(self.nodes[0], CURRENT)
         self.assert_nothing_is_lost()  # also stops the load, so that the ranking stays the same
@@ -294,14 +234,46 @@ class Upgrade040(Upgrade030):
         with self.assertRaisesRegex(AssertionError, "(?s)ranking .*step counter .*strong document "):
             self.load.verify()
 
+    def test_tables_and_unique_indexes_grow_while_versions_are_mixed(self) -> None:
+        for node, shards in zip(self.nodes, (4, 8)):
+            self.restart(node, CURRENT)
+            for bucket in table_load.BUCKETS:
+                servers.output_of(node.command("bucket", "set", bucket, f"shards={shards}"))
+                servers.wait_until(lambda: has_grown(node, bucket, shards), f"{bucket} has grown")
+            self.load.wait_for_progress()
+        self.assert_nothing_is_lost()
 
-class Mixed040(MixedVersions, unittest.TestCase):
-    release = V0_4_0
+    def test_the_load_notices_a_lost_item_and_a_duplicate_value(self) -> None:
+        self.load.stop()
+        [client], node = self.load.table_clients, self.nodes[0]
+        key = {"id": {"N": str(min(client.steps_by_item))}}
+        dynamodb_calls.call(node, "DeleteItem", TableName=table_load.TABLE, Key=key)
+        node.call("DELETE", f"/v1/kv/{table_load.SEATS}/{client.steps}")
+        with self.assertRaisesRegex(AssertionError, "(?s)the table on .*a duplicate on "):
+            self.load.verify()
 
 
-class StoredJwtKeys040(unittest.TestCase):
+class KeyUpdates(key_update_test.PeerKeyUpdates):
+    @classmethod
+    def setUpClass(cls):
+        cls.second_binary = PREVIOUS.binary
+
+
+class Mixed(MixedVersions, unittest.TestCase):
+    release = PREVIOUS
+
+
+class History(MixedHistory, unittest.TestCase):
+    release = PREVIOUS
+
+
+class Backups(ExchangedBackups, unittest.TestCase):
+    release = PREVIOUS
+
+
+class StoredJwtKeys(unittest.TestCase):
     """A stored key set is valid for a day, so no golden cluster can have one."""
-    release = V0_4_0
+    release = PREVIOUS
 
     def test_a_node_that_changes_its_version_while_the_issuer_is_down_accepts_jwts(self) -> None:
         for first, second in ((self.release.binary, CURRENT), (CURRENT, self.release.binary)):
@@ -327,142 +299,20 @@ class StoredJwtKeys040(unittest.TestCase):
             self.assertEqual(client.ask("GET", "/v1/auth/users").status, 200)
 
 
-class Regions040WithTheFirstUpgraded(DefaultRegions, unittest.TestCase):
-    release, old_nodes = V0_4_0, ("n3", "n4")
+class RegionsWithTheFirstUpgraded(DefaultRegions, unittest.TestCase):
+    release, old_nodes = PREVIOUS, ("n3", "n4")
 
 
-class Regions040WithTheSecondUpgraded(DefaultRegions, unittest.TestCase):
-    release, old_nodes = V0_4_0, ("n1", "n2")
+class RegionsWithTheSecondUpgraded(DefaultRegions, unittest.TestCase):
+    release, old_nodes = PREVIOUS, ("n1", "n2")
 
 
-class Transfer040WithTheSourceUpgraded(Transfer, unittest.TestCase):
-    release, old_nodes = V0_4_0, ("n2",)
+class TransferWithTheSourceUpgraded(Transfer, unittest.TestCase):
+    release, old_nodes = PREVIOUS, ("n2",)
 
 
-class Transfer040WithTheReceiverUpgraded(Transfer, unittest.TestCase):
-    release, old_nodes = V0_4_0, ("n1",)
-
-
-class Upgrade050(Upgrade040):
-    release = V0_5_0
-
-    def test_tables_and_unique_indexes_grow_while_versions_are_mixed(self) -> None:
-        for node, shards in zip(self.nodes, (4, 8)):
-            self.restart(node, CURRENT)
-            for bucket in table_load.BUCKETS:
-                servers.output_of(node.command("bucket", "set", bucket, f"shards={shards}"))
-                servers.wait_until(lambda: has_grown(node, bucket, shards), f"{bucket} has grown")
-            self.load.wait_for_progress()
-        self.assert_nothing_is_lost()
-
-    def test_the_load_notices_a_lost_item_and_a_duplicate_value(self) -> None:
-        self.load.stop()
-        [client], node = self.load.table_clients, self.nodes[0]
-        key = {"id": {"N": str(min(client.steps_by_item))}}
-        dynamodb_calls.call(node, "DeleteItem", TableName=table_load.TABLE, Key=key)
-        node.call("DELETE", f"/v1/kv/{table_load.SEATS}/{client.steps}")
-        with self.assertRaisesRegex(AssertionError, "(?s)the table on .*a duplicate on "):
-            self.load.verify()
-
-
-class Mixed050(MixedVersions, unittest.TestCase):
-    release = V0_5_0
-
-
-class OlderCommands050(OlderCommands, unittest.TestCase):
-    release = V0_5_0
-
-
-class StoredJwtKeys050(StoredJwtKeys040):
-    release = V0_5_0
-
-
-class Regions050WithTheFirstUpgraded(Regions040WithTheFirstUpgraded):
-    release = V0_5_0
-
-
-class Regions050WithTheSecondUpgraded(Regions040WithTheSecondUpgraded):
-    release = V0_5_0
-
-
-class Transfer050WithTheSourceUpgraded(Transfer040WithTheSourceUpgraded):
-    release = V0_5_0
-
-
-class Transfer050WithTheReceiverUpgraded(Transfer040WithTheReceiverUpgraded):
-    release = V0_5_0
-
-
-class Upgrade060(Upgrade050):
-    release = V0_6_0
-
-
-class Mixed060(MixedVersions, unittest.TestCase):
-    release = V0_6_0
-
-
-class MixedHistory060(MixedHistory, unittest.TestCase):
-    release = V0_6_0
-
-
-class OlderCommands060(ExchangedBackups, unittest.TestCase):
-    release = V0_6_0
-
-
-class StoredJwtKeys060(StoredJwtKeys040):
-    release = V0_6_0
-
-
-class Regions060WithTheFirstUpgraded(Regions040WithTheFirstUpgraded):
-    release = V0_6_0
-
-
-class Regions060WithTheSecondUpgraded(Regions040WithTheSecondUpgraded):
-    release = V0_6_0
-
-
-class Transfer060WithTheSourceUpgraded(Transfer040WithTheSourceUpgraded):
-    release = V0_6_0
-
-
-class Transfer060WithTheReceiverUpgraded(Transfer040WithTheReceiverUpgraded):
-    release = V0_6_0
-
-
-class Upgrade070(Upgrade050):
-    release = V0_7_0
-
-
-class Mixed070(MixedVersions, unittest.TestCase):
-    release = V0_7_0
-
-
-class MixedHistory070(MixedHistory, unittest.TestCase):
-    release = V0_7_0
-
-
-class OlderCommands070(ExchangedBackups, unittest.TestCase):
-    release = V0_7_0
-
-
-class StoredJwtKeys070(StoredJwtKeys040):
-    release = V0_7_0
-
-
-class Regions070WithTheFirstUpgraded(Regions040WithTheFirstUpgraded):
-    release = V0_7_0
-
-
-class Regions070WithTheSecondUpgraded(Regions040WithTheSecondUpgraded):
-    release = V0_7_0
-
-
-class Transfer070WithTheSourceUpgraded(Transfer040WithTheSourceUpgraded):
-    release = V0_7_0
-
-
-class Transfer070WithTheReceiverUpgraded(Transfer040WithTheReceiverUpgraded):
-    release = V0_7_0
+class TransferWithTheReceiverUpgraded(Transfer, unittest.TestCase):
+    release, old_nodes = PREVIOUS, ("n1",)
 
 
 if __name__ == "__main__":

@@ -4,10 +4,8 @@
 The code blocks run as they are printed, with the real ssh, scp and HAProxy.
 """
 import json
-import os
 import pathlib
 import re
-import shutil
 
 import sandbox
 from machine import MachineTest
@@ -32,14 +30,10 @@ done
 def previous_package():
     """The last release's Debian package, made by that release's own script."""
     # A binary from elsewhere has no source beside it.
-    build = ["env", "--unset=OURO_RELEASE_0_7_0_BINARY", sandbox.CHECKOUT / "tests/compat/build_release.sh", "0.7.0"]
+    build = ["env", "--unset=OURO_RELEASE_0_8_0_BINARY", sandbox.CHECKOUT / "tests/compat/build_release.sh", "0.8.0"]
     binary = pathlib.Path(run(*build).stdout.strip())
     output = sandbox.new_directory("previous")
-    # The script asks c++ for the runtime whose license it ships, so that must be the release's compiler.
-    compilers = sandbox.new_directory("compilers")
-    (compilers / "c++").symlink_to(shutil.which("g++-12"))
-    run("env", f"PATH={compilers}:{os.environ['PATH']}",
-        binary.parent / "source/scripts/package", "--binary", binary, "--output", output)
+    run(binary.parent / "source/scripts/package", "--binary", binary, "--output", output)
     return next(output.glob("*.deb"))
 
 

@@ -51,7 +51,7 @@ class Scenario:
                 self.upgrade()
         for each in self.applications:
             if each.name == "orders":
-                each.add_composite_index()  # after the upgrade, which raises the feature level
+                each.add_composite_index()
         paused = self.new_mirrors()
         for mirror in paused:
             mirror.catch_up("completes its first copy")

@@ -39,7 +39,7 @@ def parse_options():
     parser.add_argument("--no-pauses", action="store_true", help="start each round as soon as the last has healed")
     parser.add_argument("--patience", type=int, default=180, help="seconds without progress that fail a wait (180)")
     parser.add_argument("--moments", type=int, default=100, help="to which the bank is restored (100)")
-    parser.add_argument("--upgrade-from", metavar="BINARY", help="begin on release 0.7.0, and upgrade under load")
+    parser.add_argument("--upgrade-from", metavar="BINARY", help="begin on release 0.8.0, and upgrade under load")
     parser.add_argument("--dry-run", action="store_true", help="only print the schedule")
     parser.add_argument("--keep", action="store_true", help="keep the logs and the data of a run that passes")
     options = parser.parse_args()

@@ -165,7 +165,7 @@ def log_segments(nodes: list[Server]) -> set[pathlib.Path]:
 def flush(writer, nodes):
     """Fills the memtables with a compressible value until every node has written SSTables."""
     def flushed():
-        writer.put("filler", "filler", bytes(16 << 10), w=3)
+        writer.put("filler", "filler", bytes(16 << 10), w=len(nodes))
         return all(map(has_tables, nodes))
 
     servers.wait_until(flushed, "every node has flushed")

@@ -12,7 +12,7 @@ import pathlib
 import sys
 
 import servers
-from make_golden import record
+from make_golden import Writer, flush, record
 from releases import V0_1_0, release_of
 from servers import Server, output_of
 
@@ -56,12 +56,17 @@ def fill(node: Server) -> list[str]:
 
 def write_node(binary: str, nodes: list[Server], output: pathlib.Path, clock: dict[str, str]) -> None:
     [node] = nodes
-    servers.write_founder_configs(nodes, arcs=8, n=1)
+    can_compact = release_of(binary) != V0_1_0
+    servers.write_founder_configs(nodes, "" if can_compact else "memory_mib = 64\nmemtable_mib = 1\n", arcs=8, n=1)
     servers.start(nodes, binary, **clock)
     (output / "keys.txt").write_text("".join(f"{key}\n" for key in fill(node)))
     exported = output_of(node.command("export", BUCKET, **clock))
     (output / "export.ndjson.gz").write_bytes(gzip.compress(exported, mtime=0))
-    output_of(node.command("node", "compact", node.name))  # unlike the log, tables are compressed
+    # Unlike the log, tables are compressed.
+    if can_compact:
+        output_of(node.command("node", "compact", node.name))
+    else:
+        flush(Writer(node), nodes)
     node.stop()
 
 

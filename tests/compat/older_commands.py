@@ -84,7 +84,9 @@ class OlderCommands:
                 destination, node = self.copy(command, V0_8_0), self.empty_node()
                 output_of(servers.run(CURRENT, "backup", "verify", destination))
                 report = json.loads(output_of(node.command("backup", "restore", destination, "--users", "--json")))
-                self.assertEqual((report["skipped"], report["expired"]), ([], 0))
+                self.assertEqual(report["skipped"], [])
+                # The tokens of two transactions expire after ten minutes. The record of the definitions does not count.
+                self.assertLessEqual(report["expired"], 2)
                 assert_filled(self, node)
                 node.stop()
 

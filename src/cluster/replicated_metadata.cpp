@@ -162,6 +162,11 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
   // After an unreadable entry the state is incomplete, and the log must stay for a newer build.
   std::string snapshot() override { return health ? encode_state(*current) : std::string(); }
 
+  Status check_snapshot(std::string_view bytes) const override {
+    const Result<State> decoded = decode_state(bytes);
+    return decoded ? Status() : Status(decoded.error());
+  }
+
   Status restore(std::string_view bytes, raft::Index) override {
     Result<State> state = decode_state(bytes);
     if (!state) return state.error();
@@ -268,10 +273,6 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
         co_await parts.loop.peers().call(to, PeerLane::control, std::move(request), end);
     if (!reply) co_return on_the_way(reply.error());
     Result<Applied> outcome = decode_outcome(*reply);
-    // A leader of an older build can only say that it does not know the command.
-    if (!outcome && outcome.error().code == ErrorCode::unsupported && current != nullptr)
-      if (const Status level = check_level(command, current->feature_level); !level)
-        co_return level.error();
     // What the caller looks at next is this node's state.
     if (outcome) co_await reach(outcome->epoch, deadline);
     co_return outcome;
@@ -510,11 +511,6 @@ Task<Message> ReplicatedMetadata::answer(NodeId from, Message request, Instant d
     co_return co_await impl_->answer_relay(std::move(request), deadline);
   if (kind == MessageKind::who)
     co_return encode_reply<WhoRequest>(ProcessName{impl_->parts.self, impl_->parts.run});
-  if (kind == MessageKind::roster && impl_->current != nullptr) {
-    Welcome roster = impl_->welcome_for(NodeId{});
-    roster.node = impl_->parts.self;
-    co_return encode_welcome(roster);
-  }
   if (kind == MessageKind::reach && !stranger)
     co_return co_await impl_->answer_reach(std::move(request), deadline);
   if (kind == MessageKind::fetch_log && !stranger) co_return impl_->answer_fetch(from, request);

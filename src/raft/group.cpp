@@ -86,6 +86,8 @@ struct Group::Impl {
   void pump();
   void apply();
   void compact();
+  bool is_readable(std::string_view snapshot);
+  std::optional<Packet> receive(NodeId from, const Message& message);
   void count_rollback();
   Task<void> save(Ready ready);
   Task<Committed> commit(const Ready& ready);
@@ -105,7 +107,7 @@ struct Group::Impl {
   std::unique_ptr<Timer> ticker;
   std::uint64_t last_read;  // random at first: an answer may be meant for an earlier run
   bool started = false, closing = false;
-  std::string stopped_by, not_compacted;
+  std::string stopped_by, not_compacted, unreadable;
   std::size_t bytes_since_snapshot = 0, entries_since_snapshot = 0;
   std::size_t state_size = 0;  // at the last snapshot, even if that was too large
   std::uint64_t last_forgot = 0;
@@ -206,10 +208,28 @@ void Group::Impl::compact() {
   std::string state = parts.machine.snapshot();
   if (state.empty()) return;  // the state machine has nothing that could replace the log
   state_size = state.size();
+  if (!is_readable(state)) return;
   const std::size_t tail = tail_cost(core->log(), core->applied(), entries_kept(state_size));
   const Status done =
       core->compact(SharedBytes(std::move(state)), std::min(tail, options.log_bytes_kept));
   not_compacted = done ? std::string() : done.error().message;
+}
+
+bool Group::Impl::is_readable(std::string_view snapshot) {
+  const Status checked = parts.machine.check_snapshot(snapshot);
+  unreadable =
+      checked ? std::string()
+              : "the log is kept, because its snapshot is unreadable: " + checked.error().message;
+  return checked.has_value();
+}
+
+// The core replaces its log with a snapshot before the state machine sees that.
+std::optional<Packet> Group::Impl::receive(NodeId from, const Message& message) {
+  std::optional<Packet> packet = decode_packet(from, parts.self, message);
+  if (packet && packet->kind == PacketKind::install_snapshot &&
+      packet->snapshot.index > core->commit() && !is_readable(packet->snapshot.state))
+    return std::nullopt;
+  return packet;
 }
 
 Task<void> Group::Impl::save(Ready ready) {
@@ -293,7 +313,7 @@ Task<void> Group::close() {
 Task<Message> Group::answer(NodeId from, Message message, Instant) {
   Impl& impl = *impl_;
   if (impl.started && !impl.is_over()) {
-    if (auto packet = decode_packet(from, impl.parts.self, message)) {
+    if (auto packet = impl.receive(from, message)) {
       impl.core->step(std::move(*packet));
       impl.pump();
     }
@@ -313,7 +333,7 @@ std::optional<Message> Group::committed_after(Index index, NodeId to) const {
 
 void Group::take_from_peer(NodeId from, const Message& message) {
   if (!impl_->started || impl_->is_over()) return;
-  std::optional<Packet> packet = decode_packet(from, impl_->parts.self, message);
+  std::optional<Packet> packet = impl_->receive(from, message);
   if (!packet) return;
   impl_->core->take_from_peer(std::move(*packet));
   impl_->pump();
@@ -332,6 +352,8 @@ GroupStatus Group::status() const {
   }
   if (status.problem.empty() && impl_->core->disk_hangs())
     status.problem = "a write to the metadata disk is stalled: this node cannot be the leader";
+  status.rejected_snapshot = status.problem.empty() && !impl_->unreadable.empty();
+  if (status.rejected_snapshot) status.problem = impl_->unreadable;
   if (status.problem.empty()) status.problem = impl_->not_compacted;
   return status;
 }

@@ -34,6 +34,8 @@ struct GroupStatus {
   /// well.
   std::string problem;
   bool stopped = false;
+  /// The last snapshot that this node made or received was unreadable, so it has kept its log.
+  bool rejected_snapshot = false;
   bool forgot = false;  ///< This node has lost what it promised, and waits to be readmitted.
   /// How often a Group found in this run that its disk was rolled back or repaired.
   unsigned rollbacks = 0;

@@ -165,6 +165,46 @@ TEST_CASE("who was away long gets a snapshot in place of the log") {
   CHECK(all_equal(groups));
 }
 
+TEST_CASE("a snapshot that cannot be read back does not replace the log") {
+  SimGroups groups(8, 1, 1);
+  groups.history(groups.wait_for_leader()).set_faulty(true);
+  for (int i = 0; i < 600; ++i) REQUIRE(*groups.propose(n1, std::to_string(i), 5s));
+  const GroupStatus kept = groups.group(n1).status();
+  CHECK(kept.first <= 2);
+  CHECK(kept.rejected_snapshot);
+  CHECK(kept.problem.ends_with("the snapshot is damaged"));
+
+  groups.shut_down(n1);
+  groups.start(n1);
+  REQUIRE(*groups.propose(groups.wait_for_leader(), "after the restart", 5s));
+  CHECK(groups.history(n1).commands().size() == 601);
+  CHECK(groups.group(n1).status().first > 2);
+  CHECK_FALSE(groups.group(n1).status().rejected_snapshot);
+}
+
+TEST_CASE("a follower keeps its log if it cannot read the leader's snapshot") {
+  SimGroups groups(8, 3, 3);
+  REQUIRE(*groups.propose(groups.wait_for_leader(), "early", 5s));
+  groups.scheduler().run_for(1s);
+  const Index last = groups.group(n3).status().last;
+  groups.shut_down(n3);
+  groups.scheduler().run_for(5s);
+  const NodeId leader = groups.wait_for_leader();
+  for (int i = 0; i < 800; ++i) REQUIRE(*groups.propose(leader, std::to_string(i), 5s));
+  groups.start(n3);
+  groups.history(n3).set_blind(true);
+  groups.scheduler().run_for(5s);
+  const GroupStatus kept = groups.group(n3).status();
+  CHECK(kept.last == last);
+  CHECK(kept.rejected_snapshot);
+  CHECK_FALSE(kept.stopped);
+
+  groups.history(n3).set_blind(false);
+  groups.scheduler().run_for(30s);
+  CHECK(all_equal(groups));
+  CHECK(groups.group(n3).status().problem.empty());
+}
+
 TEST_CASE("many small entries are compacted, so a returning node replays few") {
   SimGroups groups(8, 3, 3);
   groups.kill(n3);

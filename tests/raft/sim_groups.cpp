@@ -16,7 +16,12 @@ std::string GroupHistory::snapshot() {
   std::string bytes;
   put_varint(bytes, commands_.size());
   for (const std::string& command : commands_) put_sized(bytes, command);
-  return bytes;
+  return faulty_ ? bytes + "?" : bytes;
+}
+
+Status GroupHistory::check_snapshot(std::string_view snapshot) const {
+  if (blind_) return Error{ErrorCode::unsupported, "the snapshot has another format"};
+  return GroupHistory().restore(snapshot, 0);
 }
 
 Status GroupHistory::restore(std::string_view snapshot, Index) {

@@ -21,15 +21,21 @@ class GroupHistory final : public StateMachine {
  public:
   void apply(Index index, Term term, std::string_view command) override;
   std::string snapshot() override;
+  Status check_snapshot(std::string_view snapshot) const override;
   Status restore(std::string_view snapshot, Index index) override;
 
   const std::vector<std::string>& commands() const { return commands_; }
   bool knows(const std::string& command) const;
   unsigned restored() const { return restored_; }
+  /// While set, its snapshots are unreadable.
+  void set_faulty(bool faulty) { faulty_ = faulty; }
+  /// While set, it cannot read any snapshot.
+  void set_blind(bool blind) { blind_ = blind; }
 
  private:
   std::vector<std::string> commands_;
   unsigned restored_ = 0;
+  bool faulty_ = false, blind_ = false;
 };
 
 /// Nodes 1 .. n. What is asked of a node is asked in its present life: if that ends, no answer

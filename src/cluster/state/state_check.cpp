@@ -61,7 +61,10 @@ class Checker {
       expect(node > NodeId{} && node < state_.next_node, who(node) + " has an id never given");
       expect(check_node_name(member.name), who(node));
       expect(check_address(member.host, member.http_port, member.peer_port), who(node));
-      expect(check_features(member.features, state_.feature_level), who(node));
+      // The level rises without a lost member, which never runs again.
+      expect(
+          check_features(member.features, member.lost ? member.features.min : state_.feature_level),
+          who(node));
       expect(names.insert(member.name).second, who(node) + " has the name of another");
       expect(member.instance == 0 || instances.insert(member.instance).second,
              who(node) + " has the data directory of another");

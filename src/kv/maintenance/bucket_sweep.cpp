@@ -1,7 +1,7 @@
 #include "kv/maintenance/bucket_sweep.hpp"
 
 #include "kv/flow/committed.hpp"
-#include "kv/repair/in_pieces.hpp"
+#include "kv/flow/in_pieces.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/sweep_mark.hpp"
 #include "runtime/on_lane.hpp"

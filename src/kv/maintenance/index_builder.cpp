@@ -3,7 +3,7 @@
 #include "base/check.hpp"
 #include "base/coding.hpp"
 #include "kv/flow/committed.hpp"
-#include "kv/repair/in_pieces.hpp"
+#include "kv/flow/in_pieces.hpp"
 #include "kv/storage/bucket_places.hpp"
 #include "kv/storage/oversized_keys.hpp"
 #include "runtime/coroutine.hpp"

@@ -1,8 +1,8 @@
 #include "kv/repair/arc_scrub.hpp"
 
+#include "kv/flow/in_pieces.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/model/types/member_key.hpp"
-#include "kv/repair/in_pieces.hpp"
 #include "kv/wire/call.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/on_lane.hpp"

@@ -1,14 +1,13 @@
 // Where work that may block is done: beside the event loops, never on them.
 #pragma once
 
-#include "base/function.hpp"
-
 #include <chrono>
+#include <functional>
 #include <utility>
 
 namespace ouro {
 
-using Job = UniqueFunction<void()>;
+using Job = std::move_only_function<void()>;
 
 /// Runs jobs one after another, in the order posted. A thread in production, an entry of the
 /// scheduler's agenda in simulation (where a crash may fall between any two jobs).

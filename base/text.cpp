@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstring>
+#include <format>
 #include <utility>
 
 namespace ouro {
@@ -67,6 +68,8 @@ std::string to_hex(std::string_view bytes) {
   }
   return text;
 }
+
+std::string to_hex(std::uint64_t number) { return std::format("{:016x}", number); }
 
 std::optional<std::string> from_hex(std::string_view digits) {
   if (digits.size() % 2 != 0) return std::nullopt;

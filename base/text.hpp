@@ -28,6 +28,9 @@ bool is_utf8(std::string_view bytes);
 /// Two lower-case hexadecimal digits for each byte.
 std::string to_hex(std::string_view bytes);
 
+/// Sixteen lower-case hexadecimal digits.
+std::string to_hex(std::uint64_t number);
+
 /// The inverse of to_hex(); accepts both cases. Nothing for an odd length or another character.
 std::optional<std::string> from_hex(std::string_view digits);
 

@@ -7,7 +7,6 @@
 
 #include "base/byte_slice.hpp"
 #include "base/file_system.hpp"
-#include "base/function.hpp"
 #include "base/result.hpp"
 #include "base/shared_bytes.hpp"
 #include "engine/batch.hpp"
@@ -16,6 +15,7 @@
 #include "engine/options.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -37,7 +37,7 @@ enum class Durability : std::uint8_t {
 /// database has failed for good: this write is indeterminate (it may be seen again after
 /// reopening), and every write queued behind it fails too. So what is acknowledged is always a
 /// prefix of what was queued.
-using CommitDone = UniqueFunction<void(Result<Sequence>)>;
+using CommitDone = std::move_only_function<void(Result<Sequence>)>;
 
 /// A fixed state of the database. While it lives nothing that it can see is dropped.
 class Snapshot {

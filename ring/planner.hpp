@@ -36,7 +36,7 @@ struct PlanRequest {
   unsigned n = 3;
   /// What each arc weighs on the disk of one replica, in bytes, or empty if nobody knows.
   std::vector<std::uint64_t> arc_bytes{};
-  /// Among the tables that meet the targets, prefers evenly spaced ones. Release 0.6.0 does not.
+  /// Among the tables that meet the targets, prefers evenly spaced ones.
   bool even_spacing = false;
 };
 

@@ -4,11 +4,11 @@
 // to a Timer, so whoever implements Clock decides all there is to decide about when.
 #pragma once
 
-#include "base/function.hpp"
 #include "runtime/task.hpp"
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -35,9 +35,9 @@ class Timer {
 
   /// The same wait without a coroutine. `done` is never called inside a call of this timer, and is
   /// dropped if the timer is destroyed or set again first.
-  virtual void call_at(Instant due, UniqueFunction<void()> done) = 0;
+  virtual void call_at(Instant due, std::move_only_function<void()> done) = 0;
   /// Calls `done` after the work that the loop has ready now.
-  void call_soon(UniqueFunction<void()> done) { call_at(Instant::min(), std::move(done)); }
+  void call_soon(std::move_only_function<void()> done) { call_at(Instant::min(), std::move(done)); }
 
   /// Ends the present wait, if there is one. Does not count towards a later wait.
   virtual void wake() = 0;

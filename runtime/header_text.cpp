@@ -8,12 +8,9 @@
 namespace ouro {
 
 std::string_view bare_etag(std::string_view etag) {
-  // Clients up to release 0.4.0 put quotes around whatever they are given, so there can be layers.
-  while (true) {
-    const std::string_view quoted = etag.substr(etag.starts_with("W/") ? 2 : 0);
-    if (quoted.size() < 2 || quoted.front() != '"' || quoted.back() != '"') return quoted;
-    etag = quoted.substr(1, quoted.size() - 2);
-  }
+  const std::string_view quoted = etag.substr(etag.starts_with("W/") ? 2 : 0);
+  if (quoted.size() < 2 || quoted.front() != '"' || quoted.back() != '"') return quoted;
+  return quoted.substr(1, quoted.size() - 2);
 }
 
 std::string if_match_value(std::string_view etag) {

@@ -1,5 +1,7 @@
 #include "runtime/hello.hpp"
 
+#include "base/text.hpp"
+
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -10,14 +12,6 @@ namespace {
 constexpr std::size_t loop_positions = 255;
 
 std::string number(NodeId id) { return std::to_string(to_integer(id)); }
-
-/// A cluster id as it is written everywhere: 16 hexadecimal digits.
-std::string cluster_id_text(std::uint64_t id) {
-  std::string text(16, '0');
-  for (auto digit = text.rbegin(); id != 0; ++digit, id >>= 4U)
-    *digit = "0123456789abcdef"[id & 15U];
-  return text;
-}
 
 /// The consensus lane is a second foreground connection, which every release accepts.
 PeerLane announced(PeerLane lane) {
@@ -57,8 +51,8 @@ Status check_caller(const PeerIdentity& own, const Hello& caller) {
     return Error{ErrorCode::denied, "this node does not belong to a cluster yet"};
   if (caller.cluster != own.cluster)
     return Error{ErrorCode::denied, "node " + number(caller.node) + " belongs to cluster " +
-                                        cluster_id_text(caller.cluster) +
-                                        ", this node to cluster " + cluster_id_text(own.cluster)};
+                                        to_hex(caller.cluster) + ", this node to cluster " +
+                                        to_hex(own.cluster)};
   if (caller.node == own.node || caller.node == NodeId{0})
     return Error{ErrorCode::denied, "a peer identifies as node " + number(caller.node) +
                                         ", which is this node's own id or is invalid"};
@@ -69,8 +63,8 @@ Status check_answer(const PeerIdentity& own, const Hello& answer, NodeId expecte
   const bool stranger = own.cluster == 0 && own.node == NodeId{0};
   if (!stranger && answer.cluster != own.cluster)
     return Error{ErrorCode::denied, "node " + number(answer.node) + " belongs to cluster " +
-                                        cluster_id_text(answer.cluster) +
-                                        ", this node to cluster " + cluster_id_text(own.cluster)};
+                                        to_hex(answer.cluster) + ", this node to cluster " +
+                                        to_hex(own.cluster)};
   if (answer.node == NodeId{0} && stranger)
     return Error{ErrorCode::busy,
                  "the node has too many connections from non-members: try again later"};

@@ -39,7 +39,7 @@ bool is_service(WorkClass of) {
 
 struct LoopQueue::State : std::enable_shared_from_this<State> {
   struct Step {
-    UniqueFunction<void()> run;
+    std::move_only_function<void()> run;
     Instant queued;
     WorkTracker::Token token;
   };
@@ -155,7 +155,7 @@ bool LoopQueue::try_inline(StepSize size) {
   return true;
 }
 
-void LoopQueue::push(UniqueFunction<void()> step, WorkStage stage) {
+void LoopQueue::push(std::move_only_function<void()> step, WorkStage stage) {
   state_->steps.push(current_work_class, stage,
                      {std::move(step), state_->clock.now(), state_->tracker.token()});
   state_->schedule();

@@ -1,12 +1,12 @@
 // Orders the work of tenants on one event loop. See docs/internals/flow-control.md.
 #pragma once
 
-#include "base/function.hpp"
 #include "base/work_class.hpp"
 #include "base/work_tracker.hpp"
 #include "runtime/clock.hpp"
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 
 namespace ouro {
@@ -31,7 +31,7 @@ class LoopQueue {
   /// work calls it too, so that turns make up for its time.
   bool try_inline(StepSize size = StepSize::large);
   /// `step` is never called inside this call.
-  void push(UniqueFunction<void()> step, WorkStage stage = WorkStage::begun);
+  void push(std::move_only_function<void()> step, WorkStage stage = WorkStage::begun);
   /// The caller's step lasts until it is suspended again.
   Task<void> turn(WorkStage stage = WorkStage::begun);
 

@@ -10,7 +10,7 @@
 namespace ouro {
 
 struct Mailbox::State {
-  using Letters = std::vector<UniqueFunction<void()>>;
+  using Letters = std::vector<std::move_only_function<void()>>;
 
   /// The handler that is posted to the loop. It owns the work, which thus ends with its world.
   class Delivery {
@@ -20,7 +20,7 @@ struct Mailbox::State {
     ~Delivery() { take(); }
 
     void operator()() {
-      for (UniqueFunction<void()>& work : take()) work();
+      for (std::move_only_function<void()>& work : take()) work();
     }
 
    private:
@@ -44,7 +44,7 @@ struct Mailbox::State {
 Mailbox::Mailbox(const asio::any_io_executor& executor)
     : state_(std::make_shared<State>(executor)) {}
 
-void Mailbox::post(UniqueFunction<void()> work) const {
+void Mailbox::post(std::move_only_function<void()> work) const {
   constexpr std::size_t usual_count = 8;
   // `work` may own this mailbox, and may have run and ended by the time the lock is released.
   std::shared_ptr<State> state = state_;

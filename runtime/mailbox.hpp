@@ -1,9 +1,9 @@
 // Carries work from other threads to one event loop, in batches.
 #pragma once
 
-#include "base/function.hpp"
 #include "runtime/task.hpp"
 
+#include <functional>
 #include <memory>
 
 namespace ouro {
@@ -16,7 +16,7 @@ class Mailbox {
   explicit Mailbox(const asio::any_io_executor& executor);
 
   /// `work` is destroyed without a call if the executor's world ends first.
-  void post(UniqueFunction<void()> work) const;
+  void post(std::move_only_function<void()> work) const;
 
  private:
   struct State;

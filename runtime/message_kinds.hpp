@@ -52,7 +52,6 @@ enum class TransferKind : std::uint16_t {
   chunk_reply = 25,
   close = 26,
   close_reply = 27,
-  // From Feature::range_streams.
   sketch = 34,
   sketch_reply = 35,
   log = 36,
@@ -171,7 +170,7 @@ enum class MessageKind : std::uint16_t {
   refused = 144,  ///< The request was not understood; meta is empty.
   reach = 145,    ///< Waits until an epoch is applied. Answered with the applied epoch.
   reached = 146,
-  roster = 147,  ///< Asks for the members' addresses; open to non-members. Answered by a welcome.
+  roster = 147,  ///< Reserved: release 0.1.0 sent it.
   who = 149,     ///< Asks for the receiver's node id and run; open to non-members.
   me = 150,
   relay = 151,  ///< As propose, to any member, if the sender cannot reach the leader.
@@ -206,7 +205,7 @@ enum class BootstrapMessage : std::uint16_t {
   vote = 173,
 };
 
-/// From Feature::autopilot. The requests are empty, and are answered by `reply` or refused.
+/// The requests are empty, and are answered by `reply` or refused.
 enum class AutopilotMessage : std::uint16_t {
   report = 175,
   disk = 176,

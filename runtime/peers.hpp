@@ -1,7 +1,6 @@
 // How a node reaches the other nodes, and is reached.
 #pragma once
 
-#include "base/function.hpp"
 #include "base/node_id.hpp"
 #include "base/result.hpp"
 #include "runtime/clock.hpp"
@@ -11,6 +10,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <vector>
@@ -41,7 +41,7 @@ class PeerHandler {
   virtual Task<Message> answer(NodeId from, Message request, Instant deadline) = 0;
 
   /// Is called once, on the loop that received the request.
-  using Respond = UniqueFunction<void(Message)>;
+  using Respond = std::move_only_function<void(Message)>;
   /// Serves a member's request without a coroutine, if the handler can. It then takes `request` and
   /// `respond`, may call the latter before it returns, and returns true. Otherwise it leaves both
   /// untouched, and answer() is called.
@@ -91,7 +91,7 @@ class Peers {
  public:
   virtual ~Peers() = default;
 
-  using Done = UniqueFunction<void(Result<Message>)>;
+  using Done = std::move_only_function<void(Result<Message>)>;
   /// Sends a request. `done` is called once on this loop, never inside this call and never later
   /// than `deadline` (but see Message::idle_timeout).
   /// Errors: unreachable (certainly not delivered), connection_lost and timeout

@@ -9,7 +9,7 @@
 
 namespace ouro {
 
-void post_to(const asio::any_io_executor& executor, UniqueFunction<void()> work) {
+void post_to(const asio::any_io_executor& executor, std::move_only_function<void()> work) {
   asio::post(executor, [of = current_work_class, posted = std::move(work)]() mutable {
     const WorkScope scope(of);
     posted();

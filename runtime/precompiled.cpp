@@ -2,7 +2,6 @@
 // unit is compiled again if one of these changes, so a header that changes often stays out. So does
 // one that few units need: its templates would be instantiated in all of them.
 #include "base/check.hpp"
-#include "base/function.hpp"
 #include "base/result.hpp"
 #include "base/shared_bytes.hpp"
 #include "runtime/clock.hpp"

@@ -2,7 +2,6 @@
 // into the memory of a small node and ends within its deadline.
 #pragma once
 
-#include "base/feature.hpp"
 #include "runtime/backup_records.hpp"
 
 #include <cstddef>
@@ -11,18 +10,13 @@
 
 namespace ouro {
 
-/// Below feature level 3, where a node writes the values of a part one by one.
-constexpr std::size_t record_part_values_max = 16;
 /// A part with one value may be larger.
 constexpr std::size_t record_part_size_max = std::size_t{8} << 20;
 
 /// How many of the record's oldest values, after the first `done` of them, fit into one part.
-inline std::size_t values_in_part(const BackupRecord& record, std::size_t done,
-                                  unsigned feature_level) {
-  const std::size_t most = supports(feature_level, Feature::record_writes) ? record.values.size()
-                                                                           : record_part_values_max;
+inline std::size_t values_in_part(const BackupRecord& record, std::size_t done) {
   std::size_t count = 0, size = 0;
-  for (; done + count < record.values.size() && count < most; ++count) {
+  for (; done + count < record.values.size(); ++count) {
     const RecordValue& value = record.values[record.values.size() - 1 - done - count];
     size += value.bytes.size() + value.meta.size();
     if (count > 0 && size > record_part_size_max) break;
@@ -30,19 +24,18 @@ inline std::size_t values_in_part(const BackupRecord& record, std::size_t done,
   return count;
 }
 
-/// Whether the record has several parts below feature level 3. If not, it has one at every level.
+/// Whether the record has several parts.
 inline bool needs_parts(const BackupRecord& record) {
-  return values_in_part(record, 0, 1) < record.values.size();
+  return values_in_part(record, 0) < record.values.size();
 }
 
 /// Encoded records of the same key, the oldest values first. The first that stores a value must
 /// replace the key, and the others must be appended. After a failure, start again with the first.
-inline std::vector<std::string> record_parts(const BackupRecord& record, unsigned feature_level) {
+inline std::vector<std::string> record_parts(const BackupRecord& record) {
   std::vector<std::string> parts;
   for (auto end = record.values.end(); end != record.values.begin();) {
     const auto done = static_cast<std::size_t>(record.values.end() - end);
-    const auto begin =
-        end - static_cast<std::ptrdiff_t>(values_in_part(record, done, feature_level));
+    const auto begin = end - static_cast<std::ptrdiff_t>(values_in_part(record, done));
     append_record(parts.emplace_back(), {record.key, std::vector<RecordValue>(begin, end)});
     end = begin;
   }

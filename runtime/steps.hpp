@@ -1,13 +1,13 @@
 // Long blocking work that runs in short steps, and releases its lane between them.
 #pragma once
 
-#include "base/function.hpp"
 #include "base/lane.hpp"
 #include "base/result.hpp"
 #include "runtime/deadline.hpp"
 
 #include <coroutine>
 #include <exception>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -69,7 +69,7 @@ class [[nodiscard]] Steps {
 inline constexpr std::suspend_always end_of_step;
 
 /// Runs one step, and returns true if it was the last. Every call gets the same timer.
-using SteppedJob = UniqueFunction<bool(const StepTimer&)>;
+using SteppedJob = std::move_only_function<bool(const StepTimer&)>;
 
 /// The job that runs the Steps of `start(timer)` and stores their result. They may borrow from
 /// `start`.
@@ -90,7 +90,7 @@ SteppedJob stepped_job(std::shared_ptr<T> result, Start start) {
 
 /// Gets the time that the steps waited for the lane. Errors: disk_overloaded() at once, if the
 /// queue is too long for the deadline; timeout if that passed before a step.
-using StepsDone = UniqueFunction<void(Result<Duration>)>;
+using StepsDone = std::move_only_function<void(Result<Duration>)>;
 
 /// Runs `job` among the long jobs of `lane`. `deadline` must have a clock. Calls `done` on any
 /// thread, unless the lane is destroyed first.

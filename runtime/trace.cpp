@@ -1,28 +1,20 @@
 #include "runtime/trace.hpp"
 
+#include "base/text.hpp"
+
 #include <algorithm>
 #include <cstddef>
 
 namespace ouro {
 namespace {
 
-constexpr std::string_view digits = "0123456789abcdef";
 constexpr std::size_t version_0_size = 55;
 constexpr std::size_t state_size_max = 512, state_members_max = 32;
 
-void append_hex(std::string& text, std::uint64_t value) {
-  for (int shift = 60; shift >= 0; shift -= 4) text += digits[value >> shift & 15];
-}
-
 /// Lower-case digits only, as the standard wants them.
 std::optional<std::uint64_t> hex_at(std::string_view text, std::size_t at, std::size_t size) {
-  std::uint64_t value = 0;
-  for (const char c : text.substr(at, size)) {
-    const std::size_t digit = digits.find(c);
-    if (digit == digits.npos) return std::nullopt;
-    value = value << 4 | digit;
-  }
-  return value;
+  const std::string_view digits = text.substr(at, size);
+  return is_lower_hex(digits) ? parse_integer<std::uint64_t>(digits, 16) : std::nullopt;
 }
 
 }  // namespace
@@ -41,14 +33,8 @@ std::optional<TraceContext> parse_traceparent(std::string_view text) {
 }
 
 std::string traceparent(const TraceContext& context) {
-  std::string text = "00-";
-  text.reserve(version_0_size);
-  append_hex(text, context.high);
-  append_hex(text, context.low);
-  text += '-';
-  append_hex(text, context.span);
-  text += context.sampled ? "-01" : "-00";
-  return text;
+  return "00-" + to_hex(context.high) + to_hex(context.low) + "-" + to_hex(context.span) +
+         (context.sampled ? "-01" : "-00");
 }
 
 bool is_tracestate(std::string_view text) {
@@ -59,10 +45,7 @@ bool is_tracestate(std::string_view text) {
 }
 
 std::string trace_id(const TraceContext& context) {
-  std::string text;
-  append_hex(text, context.high);
-  append_hex(text, context.low);
-  return text;
+  return to_hex(context.high) + to_hex(context.low);
 }
 
 }  // namespace ouro

@@ -27,8 +27,8 @@ Error bad_escape(std::string_view text, std::size_t at) {
                    "\": write %25 for a percent sign, or % and two hexadecimal digits"};
 }
 
-Result<std::string> query_decode(std::string_view text, QueryPlus plus) {
-  if (plus == QueryPlus::literal || text.find('+') == text.npos) return percent_decode(text);
+Result<std::string> query_decode(std::string_view text) {
+  if (text.find('+') == text.npos) return percent_decode(text);
   std::string spaced(text);
   std::ranges::replace(spaced, '+', ' ');
   return percent_decode(spaced);
@@ -71,7 +71,7 @@ std::string percent_encode(std::string_view text, bool keep_slash) {
   return encoded;
 }
 
-Result<Target> parse_target(std::string_view target, QueryPlus plus) {
+Result<Target> parse_target(std::string_view target) {
   if (target.empty() || target.front() != '/')
     return Error{ErrorCode::invalid_argument, "the request target must start with a slash"};
   if (target.find('#') != target.npos)
@@ -90,9 +90,9 @@ Result<Target> parse_target(std::string_view target, QueryPlus plus) {
     if (parts.query.size() == query_parts_max)
       return Error{ErrorCode::invalid_argument, "the query has more than 100 parameters"};
     const std::size_t equals = std::min(part.find('='), part.size());
-    Result<std::string> name = query_decode(part.substr(0, equals), plus);
+    Result<std::string> name = query_decode(part.substr(0, equals));
     if (!name) return name.error();
-    Result<std::string> value = query_decode(part.substr(std::min(equals + 1, part.size())), plus);
+    Result<std::string> value = query_decode(part.substr(std::min(equals + 1, part.size())));
     if (!value) return value.error();
     parts.query.emplace_back(std::move(*name), std::move(*value));
   }

@@ -18,19 +18,16 @@ Result<std::string> percent_decode(std::string_view text);
 /// "/"; every other byte becomes %XX. percent_decode() is the inverse.
 std::string percent_encode(std::string_view text, bool keep_slash);
 
-/// What "+" stands for in a query. Form encoding, which most URL libraries write, uses it for a
-/// space.
-enum class QueryPlus : bool { space, literal };
-
 /// A request target, taken apart.
 struct Target {
   std::string_view path;  ///< Still encoded, since an encoded slash is not a separator. A view.
-  /// Decoded, in the order they were sent. A name without "=" has an empty value.
+  /// Decoded, with "+" as a space, in the order they were sent. A name without "=" has an empty
+  /// value.
   std::vector<std::pair<std::string, std::string>> query;
 };
 
 /// Splits "/path?name=value&..." at the first '?'. Errors: invalid_argument if it does not start
 /// with a slash, has a fragment, or its query has a bad escape or more than 100 parts.
-Result<Target> parse_target(std::string_view target, QueryPlus plus = QueryPlus::space);
+Result<Target> parse_target(std::string_view target);
 
 }  // namespace ouro

@@ -31,12 +31,12 @@ class SimTimer final : public Timer {
         asio::use_awaitable);
   }
 
-  void call_at(Instant due, UniqueFunction<void()> done) override {
+  void call_at(Instant due, std::move_only_function<void()> done) override {
     cancel();
-    auto callback = std::make_shared<UniqueFunction<void()>>(std::move(done));
+    auto callback = std::make_shared<std::move_only_function<void()>>(std::move(done));
     callback_ = callback;
     Scheduler::Handler handler([owned = std::move(callback)] {
-      if (UniqueFunction<void()> call = std::move(*owned)) call();
+      if (std::move_only_function<void()> call = std::move(*owned)) call();
     });
     ticket_ = clock_.scheduler_.add(clock_.life_, clock_.to_world(due), std::move(handler));
   }
@@ -51,7 +51,8 @@ class SimTimer final : public Timer {
     wake();  // so that the agenda does not fill with cancelled entries
   }
 
-  std::weak_ptr<UniqueFunction<void()>> callback_;  // the agenda owns it, so a kill destroys it
+  std::weak_ptr<std::move_only_function<void()>>
+      callback_;  // the agenda owns it, so a kill destroys it
   const SimClock& clock_;
   Scheduler::Ticket ticket_;
 };

@@ -1,7 +1,6 @@
 // The answering half of simulated peers: connections that others dialled, and what they ask.
 #pragma once
 
-#include "base/function.hpp"
 #include "runtime/hello.hpp"
 #include "runtime/peer_budget.hpp"
 #include "runtime/peers.hpp"

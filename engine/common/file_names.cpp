@@ -1,7 +1,8 @@
 #include "engine/common/file_names.hpp"
 
+#include "base/text.hpp"
+
 #include <algorithm>
-#include <charconv>
 
 namespace ouro::engine {
 namespace {
@@ -13,22 +14,10 @@ constexpr std::string_view manifest_prefix = "manifest-";
 constexpr std::string_view temporary_suffix = ".tmp";
 constexpr std::size_t number_width = 16;
 
-std::string digits_of(std::uint64_t number) {
-  constexpr char digits[] = "0123456789abcdef";
-  std::string text(number_width, '0');
-  for (std::size_t i = number_width; i-- > 0; number >>= 4) text[i] = digits[number & 15];
-  return text;
-}
-
+// Only the one spelling that we write, or two names could mean one file.
 std::optional<std::uint64_t> number_of(std::string_view digits) {
-  if (digits.size() != number_width) return std::nullopt;
-  std::uint64_t number = 0;
-  const auto [end, error] =
-      std::from_chars(digits.data(), digits.data() + digits.size(), number, 16);
-  if (error != std::errc{} || end != digits.data() + digits.size()) return std::nullopt;
-  // Only the one spelling that we write, or two names could mean one file.
-  if (digits_of(number) != digits) return std::nullopt;
-  return number;
+  if (digits.size() != number_width || !is_lower_hex(digits)) return std::nullopt;
+  return parse_integer<std::uint64_t>(digits, 16);
 }
 
 std::optional<FileName> numbered(FileKind kind, std::string_view digits) {
@@ -50,19 +39,19 @@ bool is_staged(std::string_view name) {
 }  // namespace
 
 std::string log_path(const std::string& directory, std::uint64_t number) {
-  return directory + "/" + digits_of(number) + std::string(log_suffix);
+  return directory + "/" + to_hex(number) + std::string(log_suffix);
 }
 
 std::string table_path(const std::string& directory, std::uint64_t number) {
-  return directory + "/" + digits_of(number) + std::string(table_suffix);
+  return directory + "/" + to_hex(number) + std::string(table_suffix);
 }
 
 std::string value_path(const std::string& directory, std::uint64_t number) {
-  return directory + "/" + digits_of(number) + std::string(value_suffix);
+  return directory + "/" + to_hex(number) + std::string(value_suffix);
 }
 
 std::string manifest_path(const std::string& directory, std::uint64_t number) {
-  return directory + "/" + std::string(manifest_prefix) + digits_of(number);
+  return directory + "/" + std::string(manifest_prefix) + to_hex(number);
 }
 
 std::string current_path(const std::string& directory) { return directory + "/CURRENT"; }

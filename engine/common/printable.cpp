@@ -1,6 +1,6 @@
 #include "engine/common/printable.hpp"
 
-#include "base/coding.hpp"
+#include "base/text.hpp"
 
 #include <cstddef>
 #include <optional>
@@ -8,21 +8,7 @@
 namespace ouro::engine {
 namespace {
 
-constexpr std::string_view digits = "0123456789abcdef";
 constexpr std::size_t quoted_max = 64;
-
-void put_hexadecimal(std::string& out, char byte) {
-  const auto value = static_cast<unsigned char>(byte);
-  out += digits[value >> 4];
-  out += digits[value & 15];
-}
-
-std::optional<unsigned> digit(char c) {
-  if (c >= '0' && c <= '9') return static_cast<unsigned>(c - '0');
-  if (c >= 'a' && c <= 'f') return static_cast<unsigned>(c - 'a') + 10;
-  if (c >= 'A' && c <= 'F') return static_cast<unsigned>(c - 'A') + 10;
-  return std::nullopt;
-}
 
 Error wrong(std::size_t at, std::string_view what) {
   return {ErrorCode::invalid_argument,
@@ -31,10 +17,10 @@ Error wrong(std::size_t at, std::string_view what) {
 
 // The byte that the two digits at `at` stand for.
 Result<char> byte_at(std::string_view text, std::size_t at) {
-  const auto high = at < text.size() ? digit(text[at]) : std::nullopt;
-  const auto low = at + 1 < text.size() ? digit(text[at + 1]) : std::nullopt;
-  if (!high || !low) return wrong(at, "expected two hexadecimal digits");
-  return static_cast<char>(*high << 4 | *low);
+  const std::optional<std::string> byte =
+      at + 2 <= text.size() ? from_hex(text.substr(at, 2)) : std::nullopt;
+  if (!byte) return wrong(at, "expected two hexadecimal digits");
+  return byte->front();
 }
 
 }  // namespace
@@ -47,8 +33,7 @@ std::string printable(std::string_view bytes) {
     } else if (byte >= ' ' && byte <= '~') {
       out += byte;
     } else {
-      out += "\\x";
-      put_hexadecimal(out, byte);
+      out += "\\x" + to_hex({&byte, 1});
     }
   }
   return out;
@@ -84,18 +69,6 @@ Result<std::string> from_printable(std::string_view text) {
     }
   }
   return bytes;
-}
-
-std::string hexadecimal(std::string_view bytes) {
-  std::string out;
-  for (const char byte : bytes) put_hexadecimal(out, byte);
-  return out;
-}
-
-std::string hexadecimal(std::uint64_t number) {
-  std::string bytes;
-  put_big64(bytes, number);
-  return hexadecimal(bytes);
 }
 
 }  // namespace ouro::engine

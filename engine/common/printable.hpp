@@ -3,7 +3,6 @@
 
 #include "base/result.hpp"
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -19,10 +18,5 @@ std::string quoted(std::string_view bytes);
 /// "0x" and hexadecimal digits, or text as printable() writes it. Error invalid_argument, which
 /// names the position.
 Result<std::string> from_printable(std::string_view text);
-
-/// Two lower-case hexadecimal digits for each byte.
-std::string hexadecimal(std::string_view bytes);
-/// All 16 digits.
-std::string hexadecimal(std::uint64_t number);
 
 }  // namespace ouro::engine

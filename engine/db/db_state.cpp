@@ -25,7 +25,7 @@ std::uint64_t DbState::oldest_log() const {
   return present->waiting.empty() ? present->active->first_log : present->waiting.back()->first_log;
 }
 
-void DbState::update(UniqueFunction<void(ReadState&)> change) {
+void DbState::update(std::move_only_function<void(ReadState&)> change) {
   current_.update([&](ReadState& next) {
     change(next);
     std::size_t runs = 0;

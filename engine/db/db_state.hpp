@@ -1,7 +1,6 @@
 // The memtables, table files, sequence numbers and file numbers of an open database.
 #pragma once
 
-#include "base/function.hpp"
 #include "engine/compaction/value_picker.hpp"
 #include "engine/db/db_config.hpp"
 #include "engine/db/snapshot_list.hpp"
@@ -12,6 +11,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 namespace ouro::engine {
@@ -30,7 +30,7 @@ class DbState {
   std::uint64_t oldest_log() const;
 
   /// Replaces the state with a changed copy. `change` runs under the state lock.
-  void update(UniqueFunction<void(ReadState&)> change);
+  void update(std::move_only_function<void(ReadState&)> change);
   /// Releases all states. The last call before destruction.
   void clear() { current_.clear(); }
   /// An empty memtable whose changes begin in the segment `first_log`.

@@ -3,6 +3,7 @@
 #include "base/check.hpp"
 #include "base/coding.hpp"
 #include "base/hash.hpp"
+#include "base/text.hpp"
 #include "engine/compaction/flush.hpp"
 #include "engine/db/range_filter.hpp"
 #include "engine/table/level_iterator.hpp"
@@ -64,14 +65,13 @@ bool has_key_in(const TableReader& file, std::span<const Range> ranges) {
 /// For messages: keys may be of any bytes and long.
 std::string readable(std::string_view key) {
   constexpr std::size_t shown_max = 40;
-  constexpr char digits[] = "0123456789abcdef";
   std::string text = "\"";
   for (const char c : key.substr(0, shown_max)) {
     const auto byte = static_cast<unsigned char>(c);
     if (byte > ' ' && byte < 0x7f && c != '\\' && c != '"')
       text += c;
     else
-      text += {'\\', 'x', digits[byte >> 4], digits[byte & 15]};
+      text += "\\x" + to_hex({&c, 1});
   }
   return text + (key.size() > shown_max ? "...\"" : "\"");
 }

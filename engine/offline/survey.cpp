@@ -3,8 +3,8 @@
 #include "base/coding.hpp"
 #include "base/directory_pin.hpp"
 #include "base/hash.hpp"
+#include "base/text.hpp"
 #include "engine/common/file_names.hpp"
-#include "engine/common/printable.hpp"
 #include "engine/offline/log_bytes.hpp"
 #include "engine/offline/survey_tables.hpp"
 
@@ -95,8 +95,7 @@ class Surveyor {
       survey_.identity = survey_.manifest.state.identity;
       const bool known = seen.empty() || seen.contains(database_id(survey_.identity));
       if (known) return {};
-      return mixed_up("the manifest belongs to database " +
-                      hexadecimal(database_id(survey_.identity)) +
+      return mixed_up("the manifest belongs to database " + to_hex(database_id(survey_.identity)) +
                       " and all other files to another; restore the correct CURRENT and manifest, "
                       "or move them away to repair without them");
     }
@@ -106,7 +105,7 @@ class Surveyor {
       return mixed_up("no readable file identifies the database; restore it from a backup");
     if (seen.size() > 1) {
       std::string ids;
-      for (const std::uint64_t id : seen) ids += (ids.empty() ? "" : ", ") + hexadecimal(id);
+      for (const std::uint64_t id : seen) ids += (ids.empty() ? "" : ", ") + to_hex(id);
       return mixed_up(
           "files of several databases (" + ids +
           ") and no manifest that identifies this one; move the other databases' files away");

@@ -1,5 +1,6 @@
 #include "engine/offline/survey_tables.hpp"
 
+#include "base/text.hpp"
 #include "engine/common/file_names.hpp"
 #include "engine/common/printable.hpp"
 #include "engine/table/table_reader.hpp"
@@ -32,8 +33,8 @@ class TablesSurvey {
     const TableFacts& facts = facts_.at(number);
     if (facts.header_valid && facts.database_id != survey_.store->store.database_id) {
       table.state = TableState::foreign;
-      survey_.damage.push_back(path + " at 0: it belongs to database " +
-                               hexadecimal(facts.database_id) + ", not to this one");
+      survey_.damage.push_back(path + " at 0: it belongs to database " + to_hex(facts.database_id) +
+                               ", not to this one");
       return {};
     }
     if (facts.header_valid && facts.number != number)

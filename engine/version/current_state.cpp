@@ -7,7 +7,7 @@ namespace ouro::engine {
 CurrentState::CurrentState(std::function<void()> schedule)
     : schedule_(std::move(schedule)), current_([this](Value old) { dispose(std::move(old)); }) {}
 
-void CurrentState::update(UniqueFunction<void(ReadState&)> change) {
+void CurrentState::update(std::move_only_function<void(ReadState&)> change) {
   std::vector<Value> old;  // let go of after the lock: may free a memtable
   const std::lock_guard lock(mutex_);
   const auto present = current_.share();

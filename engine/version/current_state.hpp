@@ -1,7 +1,6 @@
 // Which state do readers see, and who lets go of the ones before it?
 #pragma once
 
-#include "base/function.hpp"
 #include "base/published.hpp"
 #include "engine/version/read_state.hpp"
 
@@ -29,7 +28,7 @@ class CurrentState {
 
   /// Puts a changed copy in the state's place. `change` runs under the lock: it may read, but not
   /// update.
-  void update(UniqueFunction<void(ReadState&)> change);
+  void update(std::move_only_function<void(ReadState&)> change);
   void free_disposed();
   /// Lets go of all states that nobody reads, the present one too.
   void clear();

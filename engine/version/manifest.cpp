@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 #include "base/hash.hpp"
+#include "base/text.hpp"
 #include "engine/common/file_names.hpp"
 #include "engine/wal/wal_reader.hpp"
 
@@ -159,16 +160,7 @@ namespace {
 std::string current_content(std::uint64_t number) {
   const std::string path = manifest_path("", number);
   const std::string name = path.substr(1);
-  std::string hash_bytes;
-  put_big64(hash_bytes, hash64(name));
-  std::string out = name + " ";
-  constexpr char digits[] = "0123456789abcdef";
-  for (const char byte : hash_bytes) {
-    const auto value = static_cast<unsigned char>(byte);
-    out += digits[value >> 4];
-    out += digits[value & 15];
-  }
-  return out + "\n";
+  return name + " " + to_hex(hash64(name)) + "\n";
 }
 
 }  // namespace

@@ -110,8 +110,6 @@ int limit_unsent_bytes(void*, curl_socket_t socket, curlsocktype) {
   return CURL_SOCKOPT_OK;
 }
 
-curl_socket_t refuse_socket(void*, curlsocktype, curl_sockaddr*) { return CURL_SOCKET_BAD; }
-
 /// How long the connection may be idle after `response`. Later, a NAT may have dropped it silently.
 std::chrono::seconds idle_limit_of(const HttpClientResponse& response) {
   constexpr unsigned seconds_max = 55;  // what a node announces; many proxies close after 60
@@ -295,7 +293,6 @@ class HttpClient::Impl {
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_MAXCONNECTS, 1L);
     set(CURLOPT_FRESH_CONNECT, is_connected() ? 0L : 1L);
-    if (!request.may_connect) set(CURLOPT_OPENSOCKETFUNCTION, refuse_socket);
     set(CURLOPT_TIMEOUT_MS, std::max<long>(request.timeout.count(), 1));
     // This timer also wakes libcurl once it is connected, so on_progress() notices a server that
     // never responds at the stated time, instead of up to a second later.
@@ -376,8 +373,6 @@ Result<HttpClientResponse> HttpClient::send(const HttpClientRequest& request) {
                  "allow there"};
   return impl_->send(request);
 }
-
-bool HttpClient::is_connected() const { return impl_->is_connected(); }
 
 bool is_tls_file_error(const Error& error) {
   return error.code == ErrorCode::invalid_argument &&

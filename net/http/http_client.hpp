@@ -40,8 +40,6 @@ struct HttpClientRequest {
   std::chrono::milliseconds stall_timeout{};
   /// Called at least about once a second. True ends the request as if its connection had failed.
   std::function<bool()> cancelled{};
-  /// False: the request fails unless the connection of the previous one is still open.
-  bool may_connect = true;
 };
 
 struct HttpClientResponse {
@@ -72,10 +70,6 @@ class HttpClient {
   /// connection_lost (the outcome is not known), corruption (the answer is not HTTP), unsupported
   /// (it is too large), untrusted (a certificate was rejected: nothing was asked).
   Result<HttpClientResponse> send(const HttpClientRequest& request);
-
-  /// Whether the last request left a connection that is open, and has not been idle for longer than
-  /// the server announced with Keep-Alive.
-  bool is_connected() const;
 
  private:
   class Impl;

@@ -36,7 +36,7 @@ class TimerQueue::QueuedTimer final : public Timer {
                                                                        asio::use_awaitable);
   }
 
-  void call_at(Instant until, UniqueFunction<void()> done) override {
+  void call_at(Instant until, std::move_only_function<void()> done) override {
     end_wait();
     if (queue_.shut_down_) return;
     work_class = current_work_class;
@@ -59,7 +59,7 @@ class TimerQueue::QueuedTimer final : public Timer {
   std::size_t heap_index = none;
   std::size_t ready_number = none;  ///< While the callback is in the ready queue.
   std::optional<Suspended> task;
-  UniqueFunction<void()> callback;
+  std::move_only_function<void()> callback;
 
  private:
   /// A waiting coroutine is resumed, and a callback is dropped.
@@ -88,7 +88,7 @@ std::unique_ptr<Timer> TimerQueue::make_timer() { return std::make_unique<Queued
 void TimerQueue::shutdown() {
   shut_down_ = true;
   std::vector<Ready> tasks = std::exchange(ready_, {});
-  std::vector<UniqueFunction<void()>> callbacks;
+  std::vector<std::move_only_function<void()>> callbacks;
   for (const Ready& ready : tasks) {
     if (ready.timer == nullptr) continue;
     ready.timer->ready_number = QueuedTimer::none;
@@ -181,7 +181,8 @@ void TimerQueue::run_ready() {
       const WorkScope scope(ready_[next].work_class);
       if (QueuedTimer* const timer = std::exchange(ready_[next].timer, nullptr)) {
         timer->ready_number = QueuedTimer::none;
-        UniqueFunction<void()> callback = std::move(timer->callback);  // it may destroy the timer
+        std::move_only_function<void()> callback =
+            std::move(timer->callback);  // it may destroy the timer
         callback();
       } else if (std::optional<Suspended>& task = ready_[next].task) {
         Suspended resume(std::move(*task));  // it may move the queue

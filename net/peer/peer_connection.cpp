@@ -204,7 +204,7 @@ void PeerConnection::set_socket_options() {
   stream_.socket().set_option(asio::socket_base::keep_alive(true), ignored);
 }
 
-void PeerConnection::send_hello(const Hello& hello, UniqueFunction<void()> then) {
+void PeerConnection::send_hello(const Hello& hello, std::move_only_function<void()> then) {
   hello_out_ = encode_hello(hello);
   asio::async_write(stream_, asio::buffer(hello_out_),
                     [self = shared_from_this(), then = std::move(then)](const error_code& error,

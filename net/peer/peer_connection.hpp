@@ -1,7 +1,6 @@
 // One TCP connection between two nodes: the Hello, frames in both directions, and its heartbeat.
 #pragma once
 
-#include "base/function.hpp"
 #include "base/random.hpp"
 #include "net/peer/frame_reader.hpp"
 #include "net/peer/handed_over.hpp"
@@ -153,7 +152,7 @@ class PeerConnection final : public std::enable_shared_from_this<PeerConnection>
   void io_failed(const boost::system::error_code& error);
   Status check_key(const Hello& peer);
   PeerIdentity identity() const { return stranger_ ? PeerIdentity() : context_.identity; }
-  void send_hello(const Hello& hello, UniqueFunction<void()> then);
+  void send_hello(const Hello& hello, std::move_only_function<void()> then);
   void read_hello();
   void hello_arrived();
   void answer_arrived(const Result<Hello>& hello);

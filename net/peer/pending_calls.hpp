@@ -1,7 +1,6 @@
 // Which calls to a peer still wait for their answer.
 #pragma once
 
-#include "base/function.hpp"
 #include "base/result.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/idle_timeout.hpp"
@@ -10,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -20,7 +20,7 @@ namespace ouro::net {
 /// of another call. Pure; for one thread.
 class PendingCalls {
  public:
-  using Done = UniqueFunction<void(Result<Message>)>;
+  using Done = std::move_only_function<void(Result<Message>)>;
 
   explicit PendingCalls(std::size_t limit, std::size_t parked_limit = 0)
       : limit_(limit), parked_limit_(parked_limit) {}

@@ -39,7 +39,7 @@ std::string Stream::describe(const IoError& error) const {
   return tls_ && !tls_->failure().empty() ? "TLS: " + tls_->failure() : error.message();
 }
 
-void Stream::async_detect_tls(UniqueFunction<void(const IoError&, bool)> done) {
+void Stream::async_detect_tls(std::move_only_function<void(const IoError&, bool)> done) {
   socket_.async_receive(boost::asio::buffer(&first_byte_, 1), Socket::message_peek,
                         [this, done = std::move(done)](const IoError& error, std::size_t) mutable {
                           done(error, begins_tls(first_byte_));
@@ -47,12 +47,12 @@ void Stream::async_detect_tls(UniqueFunction<void(const IoError&, bool)> done) {
 }
 
 void Stream::async_handshake(std::shared_ptr<const TlsContext> context, TlsSide side,
-                             UniqueFunction<void(const IoError&)> done) {
+                             std::move_only_function<void(const IoError&)> done) {
   tls_ = std::make_unique<TlsSession>(std::move(context), side);
   continue_handshake(std::move(done));
 }
 
-void Stream::continue_handshake(UniqueFunction<void(const IoError&)> done) {
+void Stream::continue_handshake(std::move_only_function<void(const IoError&)> done) {
   tls_->handshake();
   const IoError flushed = flush();
   if (flushed == boost::asio::error::would_block)

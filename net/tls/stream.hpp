@@ -6,7 +6,6 @@
 // loses ciphertext when a non-blocking write would block.
 #pragma once
 
-#include "base/function.hpp"
 #include "net/tls/tls_session.hpp"
 
 #include <boost/asio/buffer.hpp>
@@ -14,6 +13,7 @@
 
 #include <array>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -44,10 +44,10 @@ class Stream {
   std::string describe(const IoError& error) const;
 
   /// Waits for the first byte, which stays unread, and reports whether it begins TLS.
-  void async_detect_tls(UniqueFunction<void(const IoError&, bool)> done);
+  void async_detect_tls(std::move_only_function<void(const IoError&, bool)> done);
   /// `done` may be called before this returns.
   void async_handshake(std::shared_ptr<const TlsContext> context, TlsSide side,
-                       UniqueFunction<void(const IoError&)> done);
+                       std::move_only_function<void(const IoError&)> done);
 
   /// With TLS, only the first two buffers are filled.
   template <class Buffers, class Handler>
@@ -83,9 +83,9 @@ class Stream {
 
  private:
   using Targets = std::array<boost::asio::mutable_buffer, 2>;
-  using Completion = UniqueFunction<void(const IoError&, std::size_t)>;
+  using Completion = std::move_only_function<void(const IoError&, std::size_t)>;
 
-  void continue_handshake(UniqueFunction<void(const IoError&)> done);
+  void continue_handshake(std::move_only_function<void(const IoError&)> done);
   std::size_t decrypt(const Targets& targets, IoError& error);
   void async_decrypt(const Targets& targets, Completion done);
   void async_receive(const Targets& targets, Completion done);

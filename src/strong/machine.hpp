@@ -5,7 +5,6 @@
 #pragma once
 
 #include "base/file_system.hpp"
-#include "base/function.hpp"
 #include "base/lane.hpp"
 #include "base/result.hpp"
 #include "base/shared_bytes.hpp"
@@ -124,7 +123,7 @@ struct WallReading {
 
 /// Receives the response to a request. Errors that mean "certainly not applied": not_leader (the
 /// router then tries again elsewhere), unreachable, busy, not_found. All others leave it open.
-using Respond = UniqueFunction<void(Result<SharedBytes>)>;
+using Respond = std::move_only_function<void(Result<SharedBytes>)>;
 
 /// One term of a shard's leader, as its machine sees it. For the shard's loop only. No callback
 /// runs inside the call that registered it, or after ShardMachine::stop().
@@ -176,11 +175,11 @@ class Leadership {
   virtual bool has_room_for(std::size_t bytes) const = 0;
   /// Calls `done` once a ReadIndex that began after this call has succeeded. Calls are batched by
   /// the host and completed in order. This does not wait for any write to commit.
-  virtual void confirm(UniqueFunction<void()> done) = 0;
+  virtual void confirm(std::move_only_function<void()> done) = 0;
 
   /// Runs `job` on a lane that may wait for the disk, then `done` on this loop. The job may outlive
   /// the machine, so it must own what it uses.
-  virtual void offload(Job job, UniqueFunction<void()> done) = 0;
+  virtual void offload(Job job, std::move_only_function<void()> done) = 0;
   /// The same with run_steps().
   virtual void offload_steps(SteppedJob job, Instant deadline, StepsDone done) = 0;
   /// Router::call() to a shard of the same bucket.
@@ -190,7 +189,7 @@ class Leadership {
   virtual void request_era() = 0;
 
   /// Calls `done` once the background rate allows `bytes` more to be moved.
-  virtual void pace(std::size_t bytes, UniqueFunction<void()> done) = 0;
+  virtual void pace(std::size_t bytes, std::move_only_function<void()> done) = 0;
   /// Whether this shard may copy rows to its child, which one shard per loop may. It keeps the
   /// slot until it releases it or the term ends.
   virtual bool acquire_copy_slot() = 0;

@@ -1,6 +1,7 @@
 // Looking at a database without opening it, and finding what is wrong with it.
 #include "engine/offline/inspect.hpp"
 
+#include "base/text.hpp"
 #include "engine/common/file_names.hpp"
 #include "engine/common/printable.hpp"
 #include "tests/engine/offline_fixture.hpp"
@@ -154,7 +155,7 @@ TEST_CASE("what is printed of a key can be typed again", "[engine][inspect]") {
   for (int i = 0; i < 256; ++i) bytes += static_cast<char>(i);
   CHECK(printable("a\\b\n") == "a\\\\b\\x0a");
   CHECK(*from_printable(printable(bytes)) == bytes);
-  CHECK(*from_printable("0x" + hexadecimal(bytes)) == bytes);
+  CHECK(*from_printable("0x" + to_hex(bytes)) == bytes);
   for (const char* const wrong : {"\\", "\\y", "\\x1", "0x1", "0xgg"}) {
     CAPTURE(wrong);
     CHECK(code_of(from_printable(wrong)) == ErrorCode::invalid_argument);

@@ -92,7 +92,7 @@ struct Looped : VirtualTime {
     const WorkScope scope(of);
     return queue.try_inline(size);
   }
-  void push(WorkClass of, UniqueFunction<void()> step) {
+  void push(WorkClass of, std::move_only_function<void()> step) {
     const WorkScope scope(of);
     queue.push(std::move(step));
   }

@@ -5,7 +5,7 @@
 namespace ouro::header_text_test {
 
 TEST_CASE("every form of an ETag gives the same If-Match") {
-  for (const char* const etag : {"ab", R"("ab")", R"(W/"ab")", "W/ab", R"("W/"ab"")"})
+  for (const char* const etag : {"ab", R"("ab")", R"(W/"ab")", "W/ab"})
     CHECK(if_match_value(etag) == R"("ab")");
   CHECK(if_match_value("*") == "*");
   CHECK(if_match_value(R"("ab", "cd")") == R"("ab", "cd")");

@@ -48,11 +48,10 @@ TEST_CASE("a target is split into a path as sent and a decoded query") {
   CHECK(target->query == expected);
 }
 
-TEST_CASE("a plus is a space in a query unless it is to be literal, and never in a path") {
+TEST_CASE("a plus is a space in a query, and never in a path") {
   const char* const text = "/a+b?prefix=New+York%2B";
   CHECK(parse_target(text)->path == "/a+b");
   CHECK(parse_target(text)->query.at(0).second == "New York+");
-  CHECK(parse_target(text, QueryPlus::literal)->query.at(0).second == "New+York+");
 }
 
 TEST_CASE("a target without a query has none") {

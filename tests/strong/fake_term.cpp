@@ -88,8 +88,8 @@ void apply_changes(const std::vector<RowChange>& changes, RowMap& rows) {
   }
 }
 
-void run_first(std::deque<UniqueFunction<void()>>& queue) {
-  UniqueFunction<void()> first = std::move(queue.front());
+void run_first(std::deque<std::move_only_function<void()>>& queue) {
+  std::move_only_function<void()> first = std::move(queue.front());
   queue.pop_front();
   first();
 }
@@ -157,7 +157,7 @@ Ticket FakeTerm::write(std::vector<RowChange> changes) {
   return log_.size();
 }
 
-void FakeTerm::offload(Job job, UniqueFunction<void()> done) {
+void FakeTerm::offload(Job job, std::move_only_function<void()> done) {
   jobs_.push_back(std::move(job));
   jobs_.push_back(std::move(done));
 }

@@ -97,12 +97,14 @@ class FakeTerm final : public Leadership {
   bool is_out_of_space() const override { return parts_.faults.out_of_space; }
   std::uint64_t log_limit() const override { return parts_.faults.log_limit; }
   bool has_room_for(std::size_t bytes) const override { return bytes <= parts_.faults.disk_room; }
-  void confirm(UniqueFunction<void()> done) override { confirmations_.push_back(std::move(done)); }
-  void offload(Job job, UniqueFunction<void()> done) override;
+  void confirm(std::move_only_function<void()> done) override {
+    confirmations_.push_back(std::move(done));
+  }
+  void offload(Job job, std::move_only_function<void()> done) override;
   void offload_steps(SteppedJob job, Instant deadline, StepsDone done) override;
   void send(unsigned shard, SharedBytes request, Instant deadline, Respond done) override;
   void request_era() override { ++era_requests; }
-  void pace(std::size_t /*bytes*/, UniqueFunction<void()> done) override {
+  void pace(std::size_t /*bytes*/, std::move_only_function<void()> done) override {
     (parts_.faults.paced ? paced_ : jobs_).push_back(std::move(done));
   }
   bool acquire_copy_slot() override { return true; }
@@ -126,9 +128,9 @@ class FakeTerm final : public Leadership {
   Ticket committed_ = 0;
   Ticket visible_ = 0;
   bool deposed_ = false;
-  std::deque<UniqueFunction<void()>> confirmations_;
-  std::deque<UniqueFunction<void()>> jobs_;  // each job, then its completion
-  std::deque<UniqueFunction<void()>> paced_;
+  std::deque<std::move_only_function<void()>> confirmations_;
+  std::deque<std::move_only_function<void()>> jobs_;  // each job, then its completion
+  std::deque<std::move_only_function<void()>> paced_;
   std::unique_ptr<ShardMachine> machine_;
 };
 

@@ -21,7 +21,7 @@ class DigestLookup {
     differs,    ///< A replica has another copy.
     undecided,  ///< A replica failed or is late.
   };
-  using Handler = UniqueFunction<void(const WritePtr&, Verdict)>;
+  using Handler = std::move_only_function<void(const WritePtr&, Verdict)>;
 
   DigestLookup(HintCollaborators with, Handler on_verdict);
 

@@ -1,13 +1,13 @@
 // Brings coordinated writes to their other replicas, or to nodes that stand in for them.
 #pragma once
 
-#include "base/function.hpp"
 #include "kv/coordinator/group_call.hpp"
 #include "kv/coordinator/pending_write.hpp"
 #include "kv/coordinator/write_admission.hpp"
 #include "kv/hints/hint_service.hpp"
 #include "runtime/tracer.hpp"
 
+#include <functional>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -21,7 +21,7 @@ void encode_frame(PendingWrite& write);
 /// response, so that a slow replica still gets the write.
 class Replicator {
  public:
-  using Listener = UniqueFunction<void(const WritePtr&, const Answer&)>;
+  using Listener = std::move_only_function<void(const WritePtr&, const Answer&)>;
 
   /// `admission` is told what is sent, unless it is null.
   Replicator(HintCollaborators with, Tracer& tracer, WriteAdmission* admission, Listener listener)

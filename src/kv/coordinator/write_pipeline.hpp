@@ -36,7 +36,7 @@ struct WriteResult {
 class WritePipeline {
  public:
   /// Gets the results of a request's writes, in their order.
-  using Done = UniqueFunction<void(std::vector<WriteResult>)>;
+  using Done = std::move_only_function<void(std::vector<WriteResult>)>;
 
   WritePipeline(HintCollaborators with, Tracer& tracer, ArcLoad& load, ReadPath& reads);
   ~WritePipeline();

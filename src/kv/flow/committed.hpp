@@ -11,7 +11,7 @@ namespace ouro::kv {
 
 /// Borrows the database. `on_queued`, if given, is called at once if the engine accepts the batch.
 inline Task<Status> committed(engine::Db& db, engine::Batch batch, engine::Durability durability,
-                              UniqueFunction<void()> on_queued) {
+                              std::move_only_function<void()> on_queued) {
   using Committed = Result<engine::Sequence>;
   auto start = [&](Reply<Committed> reply) {
     const auto done = std::make_shared<Reply<Committed>>(std::move(reply));

@@ -196,7 +196,7 @@ Task<Status> HintStore::commit(NodeId target, Edit edit, engine::Durability dura
   const bool deletes = edit.rows < 0;
   if (!deletes) adjust(target, edit.rows, edit.bytes);
   bool queued = false;
-  UniqueFunction<void()> on_queued = [&edit, &queued] {
+  std::move_only_function<void()> on_queued = [&edit, &queued] {
     queued = true;
     for (auto& [slot, value] : edit.values) {
       slot->second.value = std::move(value);

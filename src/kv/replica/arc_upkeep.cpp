@@ -247,7 +247,7 @@ Task<Status> ArcUpkeep::give_marks(ArcId from, const DataKeys& keys) {
     state_.arcs[*to].unsettled = state_.arcs[*to].grown = true;
   }
   if (batch.empty()) co_return Status();
-  co_return co_await committer_.queue(from, std::move(batch), UniqueFunction<void()>());
+  co_return co_await committer_.queue(from, std::move(batch), std::move_only_function<void()>());
 }
 
 /// Once all that was queued when they parted is durable, it is in no way of their writes.
@@ -344,7 +344,7 @@ Task<Status> ArcUpkeep::close_boots(ArcId id, DotSet closed, std::uint64_t diges
   closed.add(arc.seen);
   engine::Batch batch;
   batch.put(clocks_table, clock_key(id), encode_clock(closed, arc.parted));
-  UniqueFunction<void()> install([&arc, &closed] {
+  std::move_only_function<void()> install([&arc, &closed] {
     arc.seen = std::move(closed);
     arc.clock_row = arc.grown = arc.unsettled = true;  // rests may be over
   });

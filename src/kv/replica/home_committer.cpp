@@ -69,13 +69,13 @@ bool is_of_dropped_bucket(const HomeParts& parts, std::string_view data_key) {
 struct HomeCommitter::Commit {
   Changes changes;
   engine::Durability durability;
-  UniqueFunction<void(Status)> done;
+  std::move_only_function<void(Status)> done;
   std::uint64_t number = 0;
 };
 
 Status HomeCommitter::submit(Changes changes, engine::Durability durability,
                              const asio::any_io_executor& executor,
-                             UniqueFunction<void(Status)> done) {
+                             std::move_only_function<void(Status)> done) {
   engine::Batch batch = batch_of(changes);
   Stamp reserve = reserve_stamps(batch);
   const auto commit =
@@ -150,11 +150,12 @@ Task<Status> HomeCommitter::commit(Changes changes, engine::Durability durabilit
   co_return co_await std::move(waiting);
 }
 
-Task<Status> HomeCommitter::queue(ArcId id, engine::Batch batch, UniqueFunction<void()> install) {
+Task<Status> HomeCommitter::queue(ArcId id, engine::Batch batch,
+                                  std::move_only_function<void()> install) {
   bool queued = false;
   DotSet seen;
   std::uint64_t life = 0;
-  UniqueFunction<void()> on_queued = [&] {
+  std::move_only_function<void()> on_queued = [&] {
     queued = true;
     if (install) install();
     ArcState& arc = state_.arcs[id];

@@ -1,7 +1,6 @@
 // Turns decided changes into engine batches, and tracks what is durable.
 #pragma once
 
-#include "base/function.hpp"
 #include "engine/db.hpp"
 #include "kv/replica/dot_journal.hpp"
 #include "kv/replica/home_state.hpp"
@@ -11,6 +10,7 @@
 #include "runtime/task.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -34,13 +34,13 @@ class HomeCommitter {
   /// returns an error, nothing was queued and `done` is not called. The keys must be held until
   /// then. The batches of one turn of the loop share a write and a sync.
   Status submit(Changes changes, engine::Durability durability,
-                const asio::any_io_executor& executor, UniqueFunction<void(Status)> done);
+                const asio::any_io_executor& executor, std::move_only_function<void(Status)> done);
   /// submit(), and waits for it.
   Task<Status> commit(Changes changes, engine::Durability durability = engine::Durability::disk);
 
   /// Durably commits a batch that may change any key of the arc. `install`, if given, updates the
   /// HomeState as soon as the batch is queued.
-  Task<Status> queue(ArcId arc, engine::Batch batch, UniqueFunction<void()> install);
+  Task<Status> queue(ArcId arc, engine::Batch batch, std::move_only_function<void()> install);
   /// Queues a batch without waiting for it. A later batch reports a failure too.
   Status queue_now(engine::Batch batch);
   /// When this succeeds all that was let in of these arcs before is on the disk, whatever it asked

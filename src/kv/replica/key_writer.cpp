@@ -96,7 +96,7 @@ class KeyWriter::Group {
 class KeyWriter::WriteGroup final : public Group {
  public:
   WriteGroup(KeyWriter& writer, std::vector<LocalWrite> writes, ProgressHandler progress,
-             UniqueFunction<void()> done)
+             std::move_only_function<void()> done)
       : Group(writes.size()),
         writer_(writer),
         writes_(std::move(writes)),
@@ -171,7 +171,7 @@ class KeyWriter::WriteGroup final : public Group {
   KeyWriter& writer_;
   std::vector<LocalWrite> writes_;
   ProgressHandler progress_;
-  UniqueFunction<void()> done_;
+  std::move_only_function<void()> done_;
   std::vector<std::optional<Coordinated>> results_;  // until they are reported
 };
 
@@ -235,7 +235,7 @@ struct KeyWriter::Cut {
 };
 
 void KeyWriter::start_writes(std::vector<LocalWrite> writes, const asio::any_io_executor& executor,
-                             ProgressHandler progress, UniqueFunction<void()> done) {
+                             ProgressHandler progress, std::move_only_function<void()> done) {
   start(
       std::make_shared<WriteGroup>(*this, std::move(writes), std::move(progress), std::move(done)),
       executor);

@@ -42,7 +42,7 @@ class KeyWriter {
   /// `progress` is called on `executor`, which is this loop, perhaps before this returns. It must
   /// not call back into the store. `done`, if given, is called after the last report.
   void start_writes(std::vector<LocalWrite> writes, const asio::any_io_executor& executor,
-                    ProgressHandler progress, UniqueFunction<void()> done = {});
+                    ProgressHandler progress, std::move_only_function<void()> done = {});
   /// start_writes(), and waits for it.
   Task<void> coordinate_all(std::vector<LocalWrite> writes, ProgressHandler progress);
   /// A group of one.

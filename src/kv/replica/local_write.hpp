@@ -1,7 +1,6 @@
 // The operations that a replica applies to single keys, and their results.
 #pragma once
 
-#include "base/function.hpp"
 #include "cluster/state/view.hpp"
 #include "engine/db.hpp"
 #include "kv/model/archived_request.hpp"
@@ -14,6 +13,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -125,8 +125,8 @@ struct WriteProgress {
   bool announced = false;                    ///< This is the second of two reports.
   Lateness lateness{};
 };
-using ProgressHandler = UniqueFunction<void(std::vector<WriteProgress>)>;
+using ProgressHandler = std::move_only_function<void(std::vector<WriteProgress>)>;
 /// Gets the results of a group of frames, in their order.
-using FramesHandler = UniqueFunction<void(std::vector<FrameResult>)>;
+using FramesHandler = std::move_only_function<void(std::vector<FrameResult>)>;
 
 }  // namespace ouro::kv

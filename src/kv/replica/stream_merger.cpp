@@ -140,7 +140,7 @@ Task<Result<DotSet>> StreamMerger::durable_clock(ArcId id, Epoch fence) {
   if (arc.pending == 0 && arc.synced) co_return seen;
   engine::Batch batch;
   batch.put(clocks_table, clock_key(id), encode_clock(seen, state_.arcs[id].parted));
-  UniqueFunction<void()> install([&arc] { arc.clock_row = true; });
+  std::move_only_function<void()> install([&arc] { arc.clock_row = true; });
   const Status durable = co_await committer_.queue(id, std::move(batch), std::move(install));
   if (!durable) co_return durable.error();
   co_return seen;
@@ -384,7 +384,7 @@ Task<Status> StreamMerger::commit_part(StreamPart part, const Holds& holds, bool
   engine::Batch batch = batch_of(part, draft);
   if (batch.empty()) co_return Status();
   if (!draft.passed.empty()) state_.expect_stream_row(arc);
-  UniqueFunction<void()> install([this, &arc, &draft] { install_part(arc, draft); });
+  std::move_only_function<void()> install([this, &arc, &draft] { install_part(arc, draft); });
   const Status durable = co_await committer_.queue(part.arc, std::move(batch), std::move(install));
   if (!durable) co_return durable;
   if (!draft.unverified.empty()) parts_.reader.rebuilding().note_unverified();
@@ -429,7 +429,7 @@ Task<Status> StreamMerger::replace_passed(ArcId id, Passed passed) {
   if (arc.passed == passed) co_return Status();
   engine::Batch batch;
   put_passed(batch, id, passed);
-  UniqueFunction<void()> install([&arc, &passed] { arc.passed = std::move(passed); });
+  std::move_only_function<void()> install([&arc, &passed] { arc.passed = std::move(passed); });
   const Status durable = co_await committer_.queue(id, std::move(batch), std::move(install));
   if (durable) state_.release_stream_row(arc);
   co_return durable;
@@ -444,7 +444,7 @@ Task<Status> StreamMerger::forget_clock(ArcId id) {
   batch.put(clocks_table, clock_key(id), encode_clock(DotSet(), arc.parted));
   discard_summary(batch, parts_.db, id);  // rows that it relies on may be lost too
   batch.remove(clocks_table, stream_key(id));
-  UniqueFunction<void()> install([&arc] { forget(arc, true); });
+  std::move_only_function<void()> install([&arc] { forget(arc, true); });
   const Status durable = co_await committer_.queue(id, std::move(batch), std::move(install));
   if (durable) state_.release_stream_row(arc);
   co_return durable;
@@ -475,7 +475,7 @@ Task<Status> StreamMerger::begin_drop(ArcId id) {
   batch.remove(clocks_table, clock_key(id));
   batch.remove(clocks_table, stream_key(id));
   batch.put(clocks_table, drop_key(id), std::string());
-  UniqueFunction<void()> install([&arc] { forget(arc, false); });
+  std::move_only_function<void()> install([&arc] { forget(arc, false); });
   const Status durable = co_await committer_.queue(id, std::move(batch), std::move(install));
   if (durable) state_.release_stream_row(arc);
   co_return durable;
@@ -488,7 +488,7 @@ Task<Status> StreamMerger::remove_rows(ArcId id, engine::TableId table,
   engine::Batch batch;
   for (const std::string& key : keys) batch.remove(table, key);
   if (batch.empty()) co_return Status();
-  co_return co_await committer_.queue(id, std::move(batch), UniqueFunction<void()>());
+  co_return co_await committer_.queue(id, std::move(batch), std::move_only_function<void()>());
 }
 
 Task<Status> StreamMerger::finish_drop(ArcId id) { return remove_marker(id, {}, {}); }
@@ -498,7 +498,7 @@ Task<Status> StreamMerger::finish_seed(ArcId id, DotSet clock, bool has_rests) {
   check(arc.seen.empty() && arc.passed.empty());
   engine::Batch batch;
   batch.put(clocks_table, clock_key(id), encode_clock(clock, arc.parted));
-  UniqueFunction<void()> install([&arc, &clock] {
+  std::move_only_function<void()> install([&arc, &clock] {
     arc.seen = std::move(clock);
     arc.clock_row = true;
   });
@@ -508,7 +508,7 @@ Task<Status> StreamMerger::finish_seed(ArcId id, DotSet clock, bool has_rests) {
 }
 
 Task<Status> StreamMerger::remove_marker(ArcId id, engine::Batch batch,
-                                         UniqueFunction<void()> install) {
+                                         std::move_only_function<void()> install) {
   if (const Status in = gate_.enter(id); !in) co_return in;
   ArcState& arc = state_.arcs[id];
   check(arc.dropping);

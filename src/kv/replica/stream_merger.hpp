@@ -2,12 +2,12 @@
 // docs/internals/transfers.md.
 #pragma once
 
-#include "base/function.hpp"
 #include "kv/replica/arc_gate.hpp"
 #include "kv/replica/home_committer.hpp"
 #include "kv/replica/home_state.hpp"
 #include "runtime/task.hpp"
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -124,7 +124,8 @@ class StreamMerger {
   void install_part(ArcState& arc, PartDraft& draft);
   Task<Status> replace_passed(ArcId arc, Passed passed);
   /// Commits `batch` together with the end of the removal marker.
-  Task<Status> remove_marker(ArcId arc, engine::Batch batch, UniqueFunction<void()> install);
+  Task<Status> remove_marker(ArcId arc, engine::Batch batch,
+                             std::move_only_function<void()> install);
   static void forget(ArcState& arc, bool clock_row);
 
   HomeState& state_;

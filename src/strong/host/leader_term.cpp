@@ -139,7 +139,7 @@ void LeaderTerm::notify(raft::Core& core, raft::Index visible) {
   for (const raft::ReadResult& result : core.take_reads()) {
     if (!result.index) wants_read_ = true;  // Raft's queue was full; the next tick asks again
     while (result.index && !confirmations_.empty() && confirmations_.front().read <= result.id) {
-      UniqueFunction<void()> done = std::move(confirmations_.front().done);
+      std::move_only_function<void()> done = std::move(confirmations_.front().done);
       confirmations_.pop_front();
       done();
     }
@@ -170,13 +170,13 @@ bool LeaderTerm::has_room_for(std::size_t bytes) const {
          replica_.followers_can_spare(needed);
 }
 
-void LeaderTerm::confirm(UniqueFunction<void()> done) {
+void LeaderTerm::confirm(std::move_only_function<void()> done) {
   if (stopped_) return;
   confirmations_.push_back({next_read_, std::move(done)});
   if (!std::exchange(wants_read_, true)) request_turn();
 }
 
-void LeaderTerm::offload(Job job, UniqueFunction<void()> done) {
+void LeaderTerm::offload(Job job, std::move_only_function<void()> done) {
   if (stopped_) return;
   host_.parts.read_lane.post([job = std::move(job), finish = await_job(std::move(done))]() mutable {
     job();
@@ -195,7 +195,7 @@ void LeaderTerm::offload_steps(SteppedJob job, Instant deadline, StepsDone done)
             });
 }
 
-Job LeaderTerm::await_job(UniqueFunction<void()> done) {
+Job LeaderTerm::await_job(std::move_only_function<void()> done) {
   const std::uint64_t id = next_job_++;
   jobs_.emplace(id, std::move(done));
   return [term = weak_from_this(), id, executor = host_.parts.loop.executor()] {
@@ -235,7 +235,7 @@ void LeaderTerm::request_era() {
   host_.nursery.spawn(propose_to_metadata(host_, cluster::RaiseEra{facts_.era, facts_.bucket}));
 }
 
-void LeaderTerm::pace(std::size_t bytes, UniqueFunction<void()> done) {
+void LeaderTerm::pace(std::size_t bytes, std::move_only_function<void()> done) {
   if (stopped_) return;
   const std::uint64_t id = next_job_++;
   jobs_.emplace(id, std::move(done));

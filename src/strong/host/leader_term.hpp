@@ -70,12 +70,12 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   bool is_out_of_space() const override;
   std::uint64_t log_limit() const override;
   bool has_room_for(std::size_t bytes) const override;
-  void confirm(UniqueFunction<void()> done) override;
-  void offload(Job job, UniqueFunction<void()> done) override;
+  void confirm(std::move_only_function<void()> done) override;
+  void offload(Job job, std::move_only_function<void()> done) override;
   void offload_steps(SteppedJob job, Instant deadline, StepsDone done) override;
   void send(unsigned shard, SharedBytes request, Instant deadline, Respond done) override;
   void request_era() override;
-  void pace(std::size_t bytes, UniqueFunction<void()> done) override;
+  void pace(std::size_t bytes, std::move_only_function<void()> done) override;
   bool acquire_copy_slot() override;
   void release_copy_slot() override;
   void report_split(unsigned depth) override;
@@ -87,7 +87,7 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   };
   struct Confirmation {
     std::uint64_t read;  ///< The first ReadIndex that began after it was requested.
-    UniqueFunction<void()> done;
+    std::move_only_function<void()> done;
   };
 
   static Task<void> carry(std::weak_ptr<LeaderTerm> term, Task<Result<SharedBytes>> call,
@@ -96,7 +96,7 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
                                  std::uint64_t job);
   void cut_entry();
   /// Returns what any thread calls to have `done` run on this loop, if the term lasts.
-  Job await_job(UniqueFunction<void()> done);
+  Job await_job(std::move_only_function<void()> done);
   void finish_job(std::uint64_t job);
   void request_turn();
 
@@ -118,7 +118,7 @@ class LeaderTerm final : public Leadership, public std::enable_shared_from_this<
   std::uint64_t next_read_ = 1;
   bool wants_read_ = false;
 
-  std::map<std::uint64_t, UniqueFunction<void()>> jobs_;
+  std::map<std::uint64_t, std::move_only_function<void()>> jobs_;
   std::uint64_t next_job_ = 0;
   Instant next_era_request_ = Instant::min();
   Instant next_split_report_ = Instant::min();

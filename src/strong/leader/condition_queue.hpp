@@ -28,7 +28,7 @@ std::vector<ConditionTest> costly_conditions(const Txn& txn, const TxnPlan& plan
 /// Runs one job at a time, because reads of the disk share the lane.
 class ConditionQueue {
  public:
-  using Done = UniqueFunction<void(std::optional<TestedConditions>)>;
+  using Done = std::move_only_function<void(std::optional<TestedConditions>)>;
 
   ConditionQueue(const Leadership& host, Effects& effects) : host_(host), effects_(effects) {}
 

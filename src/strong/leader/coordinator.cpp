@@ -73,7 +73,7 @@ void Coordinator::admit(Attempt attempt) {
 }
 
 void Coordinator::tidy_leases(std::vector<Attachment> listed, bool ended, Instant deadline,
-                              UniqueFunction<void(bool)> done) {
+                              std::move_only_function<void(bool)> done) {
   std::vector<NamedKey> keys;
   keys.reserve(listed.size());
   for (const Attachment& attachment : listed) keys.push_back({attachment.key, ended, false});

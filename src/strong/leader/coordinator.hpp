@@ -31,7 +31,7 @@ class Coordinator {
   /// still name them; otherwise these stay listed. `done` runs after the commit, with whether it
   /// succeeded.
   void tidy_leases(std::vector<Attachment> listed, bool ended, Instant deadline,
-                   UniqueFunction<void(bool)> done);
+                   std::move_only_function<void(bool)> done);
 
   void inquire(CallHandle call, const InquireCall& inquiry);
 
@@ -43,7 +43,7 @@ class Coordinator {
     bool pruned = false;  // it follows the pruning of a full lease
     /// Of tidy_leases(), which has no call and no request.
     std::vector<Attachment> listed{};
-    UniqueFunction<void(bool)> done{};
+    std::move_only_function<void(bool)> done{};
     ClaimCall claims{};  // if it has tasks, in place of the request
     unsigned replans = 0;
 

@@ -31,12 +31,12 @@ void Effects::pace(std::size_t bytes, Continuation done) {
 }
 
 void Effects::send(std::uint32_t shard, const ShardRequest& request, Instant deadline,
-                   UniqueFunction<void(ShardResponse)> done) {
+                   std::move_only_function<void(ShardResponse)> done) {
   send(shard, encode_shard_request(request, layout_.splits), deadline, std::move(done));
 }
 
 void Effects::send(std::uint32_t shard, SharedBytes request, Instant deadline,
-                   UniqueFunction<void(ShardResponse)> done) {
+                   std::move_only_function<void(ShardResponse)> done) {
   host_.send(shard, std::move(request), deadline,
              [this, done = std::move(done)](Result<SharedBytes> result) mutable {
                ShardResponse response = decode_shard_response(result);

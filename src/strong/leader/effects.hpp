@@ -1,7 +1,6 @@
 // The asynchronous services of a leadership, with a queue for deferred work.
 #pragma once
 
-#include "base/function.hpp"
 #include "strong/machine.hpp"
 #include "strong/model/layout.hpp"
 #include "strong/model/messages.hpp"
@@ -15,7 +14,7 @@
 
 namespace ouro::strong {
 
-using Continuation = UniqueFunction<void()>;
+using Continuation = std::move_only_function<void()>;
 
 /// Runs the continuations of a machine one at a time, so that no part of it is ever reentered.
 /// Every entry from the host ends with drain().
@@ -35,10 +34,10 @@ class Effects {
   void pace(std::size_t bytes, Continuation done);
   /// For a request that is routed by the current layout.
   void send(std::uint32_t shard, const ShardRequest& request, Instant deadline,
-            UniqueFunction<void(ShardResponse)> done);
+            std::move_only_function<void(ShardResponse)> done);
   /// For one that was planned earlier, and is encoded with the splits of its plan.
   void send(std::uint32_t shard, SharedBytes request, Instant deadline,
-            UniqueFunction<void(ShardResponse)> done);
+            std::move_only_function<void(ShardResponse)> done);
 
   /// Runs `job(rows)` where it may wait for the disk, then `done(result)` on this loop. The job
   /// must not refer to the machine.

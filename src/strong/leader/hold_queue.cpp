@@ -6,7 +6,8 @@
 
 namespace ouro::strong {
 
-HoldId HoldQueue::acquire(Claims claims, Instant deadline, UniqueFunction<void(bool)> done) {
+HoldId HoldQueue::acquire(Claims claims, Instant deadline,
+                          std::move_only_function<void(bool)> done) {
   const HoldId id = table_.add(std::move(claims));
   waiters_.emplace(id, Waiter{deadline, std::move(done)});
   if (table_.granted(id)) notify(id);
@@ -26,7 +27,7 @@ void HoldQueue::refuse(HoldId id) {
 }
 
 void HoldQueue::after_writers(const engine::Range& rows, Instant deadline,
-                              UniqueFunction<void(bool)> done) {
+                              std::move_only_function<void(bool)> done) {
   barriers_.push_back({table_.writers_in(rows), {deadline, std::move(done)}});
   end_barriers(Instant::min());
 }

@@ -21,7 +21,7 @@ class HoldQueue {
 
   /// Calls `done` later, with true once the holds are granted or with false at the deadline. In
   /// both cases the caller must release them.
-  HoldId acquire(Claims claims, Instant deadline, UniqueFunction<void(bool)> done);
+  HoldId acquire(Claims claims, Instant deadline, std::move_only_function<void(bool)> done);
   /// Takes holds that conflict with no others, such as those that an earlier term has logged.
   HoldId restore(Claims claims) { return table_.add(std::move(claims)); }
   /// Ends the holds, or the wait for them without calling `done`.
@@ -32,14 +32,15 @@ class HoldQueue {
 
   /// Calls `done` later, with true once the exclusive holds that are granted on `rows` now have
   /// ended, or with false at the deadline. It delays no other request.
-  void after_writers(const engine::Range& rows, Instant deadline, UniqueFunction<void(bool)> done);
+  void after_writers(const engine::Range& rows, Instant deadline,
+                     std::move_only_function<void(bool)> done);
 
   void tick(Instant now);
 
  private:
   struct Waiter {
     Instant deadline;
-    UniqueFunction<void(bool)> done;
+    std::move_only_function<void(bool)> done;
   };
   struct Barrier {
     std::set<HoldId> writers;

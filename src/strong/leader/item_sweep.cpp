@@ -54,7 +54,7 @@ Result<SweepCandidates> find_sweep_candidates(const Rows& rows, const engine::Ra
 /// Its pending callbacks keep it alive.
 class SweepStep : public std::enable_shared_from_this<SweepStep> {
  public:
-  SweepStep(TermContext& term, ItemSweep sweep, UniqueFunction<void(SweptItems)> done)
+  SweepStep(TermContext& term, ItemSweep sweep, std::move_only_function<void(SweptItems)> done)
       : term_(term), sweep_(std::move(sweep)), done_(std::move(done)) {}
 
   void scan() {
@@ -156,7 +156,7 @@ class SweepStep : public std::enable_shared_from_this<SweepStep> {
 
   TermContext& term_;
   ItemSweep sweep_;
-  UniqueFunction<void(SweptItems)> done_;
+  std::move_only_function<void(SweptItems)> done_;
   Duration scan_time_{};
   SweepCandidates found_;
   ReadSet reads_;
@@ -165,7 +165,8 @@ class SweepStep : public std::enable_shared_from_this<SweepStep> {
 
 }  // namespace
 
-void sweep_items(TermContext& term, ItemSweep sweep, UniqueFunction<void(SweptItems)> done) {
+void sweep_items(TermContext& term, ItemSweep sweep,
+                 std::move_only_function<void(SweptItems)> done) {
   term.journal.after_apply([step = std::make_shared<SweepStep>(term, std::move(sweep),
                                                                std::move(done))] { step->scan(); });
 }

@@ -25,6 +25,7 @@ struct SweptItems {
 
 /// Deletes the first items of the range, with their index rows and with events for watches. Calls
 /// `done` later, once the background rate allows the next step.
-void sweep_items(TermContext& term, ItemSweep sweep, UniqueFunction<void(SweptItems)> done);
+void sweep_items(TermContext& term, ItemSweep sweep,
+                 std::move_only_function<void(SweptItems)> done);
 
 }  // namespace ouro::strong

@@ -166,7 +166,7 @@ Result<SeenRows> KeyReader::try_read(const ReadSet& reads) const {
                       ReadTerms(journal_, ownership_, indexes_.maintained_for(reads)));
 }
 
-void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)> done) {
+void KeyReader::read(const ReadSet& reads, std::move_only_function<void(Result<SeenRows>)> done) {
   if (!reads.ranges.empty()) return read_applied(reads, std::move(done));
   Result<SeenRows> seen = try_read(reads);
   if (seen || seen.error().code != ErrorCode::would_block) {
@@ -199,7 +199,7 @@ void KeyReader::read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)
 }
 
 // The rows are held, so once the earlier writes are applied no pending write concerns them.
-void KeyReader::read_applied(ReadSet reads, UniqueFunction<void(Result<SeenRows>)> done) {
+void KeyReader::read_applied(ReadSet reads, std::move_only_function<void(Result<SeenRows>)> done) {
   ReadTerms taken(journal_, ownership_, indexes_.maintained_for(reads));
   taken.all_applied = true;
   auto job = [reads = std::move(reads),

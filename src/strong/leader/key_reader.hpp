@@ -24,10 +24,10 @@ class KeyReader {
   Result<SeenRows> try_read(const ReadSet& reads) const;
 
   /// Calls `done` later. The caller holds the rows until then, so that they cannot change.
-  void read(const ReadSet& reads, UniqueFunction<void(Result<SeenRows>)> done);
+  void read(const ReadSet& reads, std::move_only_function<void(Result<SeenRows>)> done);
 
  private:
-  void read_applied(ReadSet reads, UniqueFunction<void(Result<SeenRows>)> done);
+  void read_applied(ReadSet reads, std::move_only_function<void(Result<SeenRows>)> done);
 
   Effects& effects_;
   Journal& journal_;

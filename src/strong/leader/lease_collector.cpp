@@ -14,7 +14,7 @@ constexpr Duration collection_timeout = std::chrono::seconds(2);
 }  // namespace
 
 LeaseCollector::LeaseCollector(TermContext& term, Coordinator& coordinator,
-                               UniqueFunction<void(Revision)> collected)
+                               std::move_only_function<void(Revision)> collected)
     : term_(term), coordinator_(coordinator), collected_(std::move(collected)) {}
 
 void LeaseCollector::add(Revision lease) {

@@ -1,13 +1,13 @@
 // Deletes the keys of ended leases, in shard 0.
 #pragma once
 
-#include "base/function.hpp"
 #include "strong/leader/coordinator.hpp"
 #include "strong/leader/term_context.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <vector>
 
@@ -19,7 +19,7 @@ class LeaseCollector {
  public:
   /// `collected` is called at least once after the deletion of a lease's last key has committed.
   LeaseCollector(TermContext& term, Coordinator& coordinator,
-                 UniqueFunction<void(Revision)> collected);
+                 std::move_only_function<void(Revision)> collected);
 
   /// Takes an ended lease that still lists keys.
   void add(Revision lease);
@@ -39,7 +39,7 @@ class LeaseCollector {
 
   TermContext& term_;
   Coordinator& coordinator_;
-  UniqueFunction<void(Revision)> collected_;
+  std::move_only_function<void(Revision)> collected_;
   std::map<std::uint32_t, Queue> queues_;  // by shard
   Splits splits_;                          // by which the leases were queued
 };

@@ -282,7 +282,8 @@ void Mover::clean_up() {
   term_.journal.after_apply([this, read, remove] { term_.effects.offload(read, remove); });
 }
 
-void Mover::send(IntakeCall::Kind kind, RowChanges changes, UniqueFunction<void(bool)> done) {
+void Mover::send(IntakeCall::Kind kind, RowChanges changes,
+                 std::move_only_function<void(bool)> done) {
   const Instant sent = term_.host.now();
   const ShardRequest request = IntakeCall{kind,
                                           row_.copy,

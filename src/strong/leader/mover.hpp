@@ -50,7 +50,7 @@ class Mover {
   void cut_over(SplitPhase next);
   void clean_up();
   /// Calls `done` with whether the child is active, or else pauses.
-  void send(IntakeCall::Kind kind, RowChanges changes, UniqueFunction<void(bool)> done);
+  void send(IntakeCall::Kind kind, RowChanges changes, std::move_only_function<void(bool)> done);
 
   [[nodiscard]] bool has_next_child() const;
   /// Either this node's metadata lags, or a forced recovery of the metadata has lost a doubling.

@@ -17,7 +17,7 @@ class WritePause {
  public:
   /// The number of pauses that had begun at the admission.
   using Pass = std::uint64_t;
-  using Admitted = UniqueFunction<void(std::optional<Pass>)>;
+  using Admitted = std::move_only_function<void(std::optional<Pass>)>;
 
   explicit WritePause(Effects& effects) : effects_(effects) {}
 

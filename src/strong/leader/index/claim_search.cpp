@@ -38,7 +38,7 @@ struct ClaimSearch {
   Splits splits;                                                // when it began
   std::vector<std::pair<std::uint32_t, FindClaimsCall>> calls;  // still to make, and their shards
   std::vector<std::string> claims;
-  UniqueFunction<void(Outcome<std::vector<std::string>>)> done;
+  std::move_only_function<void(Outcome<std::vector<std::string>>)> done;
 };
 
 void continue_claim_search(TermContext& term, const std::shared_ptr<ClaimSearch>& search) {
@@ -71,7 +71,7 @@ void find_claims(TermContext& term, CallHandle call, FindClaimsCall request) {
 }
 
 void expand_wildcards(TermContext& term, std::vector<std::string> claims,
-                      UniqueFunction<void(Outcome<std::vector<std::string>>)> done) {
+                      std::move_only_function<void(Outcome<std::vector<std::string>>)> done) {
   const auto search =
       std::make_shared<ClaimSearch>(ClaimSearch{term.layout.splits, {}, {}, std::move(done)});
   for (std::string& claim : claims) {

@@ -14,6 +14,6 @@ void find_claims(TermContext& term, CallHandle call, FindClaimsCall request);
 /// Replaces each wildcard among `claims` with the claims in all shards for which it stands. Fails
 /// if a shard is unavailable or splits meanwhile. Without wildcards, `done` is called at once.
 void expand_wildcards(TermContext& term, std::vector<std::string> claims,
-                      UniqueFunction<void(Outcome<std::vector<std::string>>)> done);
+                      std::move_only_function<void(Outcome<std::vector<std::string>>)> done);
 
 }  // namespace ouro::strong

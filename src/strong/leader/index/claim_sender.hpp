@@ -12,7 +12,7 @@ namespace ouro::strong {
 /// Sends one ClaimCall at a time, each with the claims of one shard. Repeating a task is harmless.
 class ClaimSender {
  public:
-  using Done = UniqueFunction<void(Outcome<Duplicates>)>;
+  using Done = std::move_only_function<void(Outcome<Duplicates>)>;
 
   explicit ClaimSender(TermContext& term) : term_(term) {}
 

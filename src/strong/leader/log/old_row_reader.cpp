@@ -52,7 +52,8 @@ bool OldRowReader::try_read(const std::vector<std::string>& keys, OldRows& found
   return complete;
 }
 
-void OldRowReader::read(std::vector<std::string> keys, UniqueFunction<void(OldRows)> done) {
+void OldRowReader::read(std::vector<std::string> keys,
+                        std::move_only_function<void(OldRows)> done) {
   const ChangeLog& log = journal_.change_log();
   if (std::ranges::none_of(keys, [&log](const std::string& key) { return log.needs_old_row(key); }))
     return done(OldRows());

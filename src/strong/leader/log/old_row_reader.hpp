@@ -23,13 +23,13 @@ class OldRowReader {
   /// The caller holds the keys until `done`, which may run at once. It must log its write before it
   /// returns, because the log may need further keys later. A read that keeps failing leaves its
   /// row unknown, so that a corrupt value can still be replaced.
-  void read(std::vector<std::string> keys, UniqueFunction<void(OldRows)> done);
+  void read(std::vector<std::string> keys, std::move_only_function<void(OldRows)> done);
   void tick();
 
  private:
   struct Request {
     std::vector<std::string> keys;
-    UniqueFunction<void(OldRows)> done;
+    std::move_only_function<void(OldRows)> done;
     unsigned failures = 0;
   };
 

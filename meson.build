@@ -1,5 +1,5 @@
 project('ouro', 'cpp',
-  version: '0.8.0',
+  version: '0.9.0',
   license: 'Apache-2.0',
   meson_version: '>=1.13',
   # Assertions of libraries are off; Ouro's own (base/check.hpp) are always on.

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Fails unless the manual lists each feature at its level, and no source compares a feature level with a number."""
+"""Fails unless the manual lists each new feature at its level, only the replay of old metadata names an older one,
+and no source compares a feature level with a number."""
 import pathlib
 import re
 import sys
@@ -11,19 +12,23 @@ TABLE = "base/feature.hpp"
 RELEASES = "docs/releases"
 ENUMERATOR = re.compile(r"^  (\w+)(?: = (\d+))?,$", re.M)
 ROW = re.compile(r"^\| (\d+) \| ((?:`\w+`(?:, )?)+) \| [^|\s][^|]* \|$", re.M)
+BASE = re.compile(r"feature_level_base = (\d+);")
+# Nodes serve only from the base level on. This code also runs below it.
+REPLAY = ("src/cluster/apply/", "src/cluster/state/", "src/node/recovery.cpp", "src/node/bootstrap/upgrade_wait.cpp")
 # Tests may assert which level a cluster has.
 FOLDERS = [folder for folder in cpp_source.FOLDERS if folder != "tests"]
 OPERATOR = r"\s*(?:[<>=!]=|<|>)\s*"
 
 
-def documentation_problems(levels: dict[str, str], notes: str) -> Iterator[str]:
+def documentation_problems(levels: dict[str, str], base: int, notes: str) -> Iterator[str]:
     listed = [(name, level) for level, names in ROW.findall(notes) for name in re.findall(r"\w+", names)]
     for name in sorted(levels.keys() - dict(listed).keys()):
-        yield f"{RELEASES}: the feature {name} has no row"
+        if int(levels[name]) > base:
+            yield f"{RELEASES}: the feature {name} has no row"
     for name, level in listed:
-        if name not in levels:
+        if name not in levels and int(level) > base:
             yield f"{RELEASES}: there is no feature {name} in {TABLE}"
-        elif level != levels[name]:
+        elif level != levels.get(name, level):
             yield f"{RELEASES}: {name} has level {levels[name]}, not {level}"
 
 
@@ -37,16 +42,26 @@ def bare_comparisons(path: pathlib.Path, text: str) -> Iterator[str]:
         yield f"{path}:{line}: a feature level is compared with a number; use supports() of {TABLE}"
 
 
+def old_gates(path: pathlib.Path, text: str, old: set[str]) -> Iterator[str]:
+    if not path.as_posix().startswith(REPLAY):
+        for name in sorted(old.intersection(re.findall(r"\bFeature::(\w+)", text))):
+            yield f"{path}: every node that serves has {name}, so only the replay of metadata may name it"
+
+
 def main(root: pathlib.Path) -> int:
+    table = (root / TABLE).read_text()
+    [base] = map(int, BASE.findall(table))
     levels, value = {}, 0
-    for name, given in ENUMERATOR.findall((root / TABLE).read_text()):
+    for name, given in ENUMERATOR.findall(table):
         value = int(given or value + 1)
         levels[name] = str(value // 100)
     notes = "".join(page.read_text() for page in sorted((root / RELEASES).glob("*.md")))
-    problems = list(documentation_problems(levels, notes))
+    problems = list(documentation_problems(levels, base, notes))
+    old = {name for name, level in levels.items() if int(level) <= base}
     for path in cpp_source.files(root, *FOLDERS):
-        problems += bare_comparisons(path.relative_to(root), path.read_text())
-    return cpp_source.report(problems, f"{len(levels)} features, each in the manual")
+        relative, text = path.relative_to(root), path.read_text()
+        problems += [*bare_comparisons(relative, text), *old_gates(relative, text, old)]
+    return cpp_source.report(problems, f"{len(levels)} features, the new ones in the manual")
 
 
 if __name__ == "__main__":

@@ -56,7 +56,8 @@ LAYERS["src/server"] = Layer(CORE + ("net",) + DATABASE + ("src/client", "src/no
                              ("toml++/", "nlohmann/", "spdlog/", "fmt/", "gperftools/") + ASIO)
 LAYERS["src/cli"] = Layer(
     CORE + ("net",) + DATABASE + ("src/client", "src/backup", "src/node", "src/server"),
-    ("CLI/", "nlohmann/", "fmt/", "ouro/sdk/", "boost/unordered/") + ASIO, ((r"export_folder", ("openssl/evp.h",)),))
+    ("CLI/", "nlohmann/", "fmt/", "ouro/sdk/", "boost/unordered/") + ASIO,
+    ((r"export_folder", ("openssl/evp.h",)), (r"text_input", ("unicode/ucnv.h",))))
 
 
 def in_order(*folders):

@@ -1,6 +1,5 @@
 #include "node/administration.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/planning/steward_plan.hpp"
 #include "node/autopilot/autopilot_peer.hpp"
 #include "runtime/reply.hpp"
@@ -160,14 +159,8 @@ Task<Planned> NodeAdministration::plan_with_here(Planner planner, Instant deadli
 
 Task<cluster::Outstanding> NodeAdministration::outstanding_here(Instant deadline) {
   if (!state()->change) co_return cluster::Outstanding();
-  cluster::PlanKnowledge known = co_await knowledge(deadline, false);
-  const std::shared_ptr<const cluster::State> present = state();
-  if (present->change && !supports(present->feature_level, Feature::range_streams)) {
-    const WallTime now = loop_.clock().wall();
-    known.unmetered_for =
-        std::chrono::microseconds(now - std::min(now, present->change->origin.wall_us));
-  }
-  co_return cluster::outstanding(*present, known);
+  const cluster::PlanKnowledge known = co_await knowledge(deadline, false);
+  co_return cluster::outstanding(*state(), known);
 }
 
 Task<Result<cluster::Applied>> NodeAdministration::commit_here(std::uint64_t hash, std::string who,

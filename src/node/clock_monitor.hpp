@@ -3,7 +3,7 @@
 
 #include "base/node_id.hpp"
 #include "base/published.hpp"
-#include "cluster/view.hpp"
+#include "cluster/state/view.hpp"
 #include "kv/model/clock_survey.hpp"
 #include "kv/model/cluster_clock.hpp"
 #include "kv/model/step_detector.hpp"

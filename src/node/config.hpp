@@ -52,6 +52,12 @@ struct Seed {
 /// The name of a node that is configured with neither a name nor any other node.
 constexpr const char* lone_node_name = "n1";
 
+/// How the operator lets a cluster below feature_level_base go on without some of its members.
+struct UpgradeOptions {
+  std::vector<std::string> without;  ///< Names of members that may be declared lost.
+  bool accept_data_loss = false;     ///< Even if acknowledged writes may exist only on them.
+};
+
 struct NodeConfig {
   std::string directory;  ///< Made if it is missing; closed to all other users.
 
@@ -80,6 +86,8 @@ struct NodeConfig {
   /// the name of another region does not start.
   std::string region;
 
+  UpgradeOptions upgrade{};
+
   // Where others reach this node.
   std::string host;
   std::uint16_t http_port = 0;
@@ -90,7 +98,6 @@ struct NodeConfig {
   /// Outlives the node. Null: pages of other origins may not call it.
   const api::CorsPolicy* cors = nullptr;
   bool no_fair_pacing = false;       ///< Heavy tenants are never slowed down.
-  bool query_plus_literal = false;   ///< "+" in a query is a plus sign, not a space.
   bool record_aws_settings = false;  ///< In the buckets that CreateTable creates.
 
   /// Differs for each boot of the machine, within which the monotonic clock runs on. 0: unknown.
@@ -137,6 +144,8 @@ struct NodeConfig {
   MasterKeyLoader load_master_keys{};
   /// Called on the control loop while ready() waits for a repaired database to accept writes.
   std::function<void()> repair_waits{};
+  /// Called on the control loop with the reason why ready() waits for the upgrade of the cluster.
+  std::function<void(const std::string&)> upgrade_waits{};
 };
 
 }  // namespace ouro::node

@@ -4,11 +4,10 @@
 #include "cluster/cluster_wire.hpp"
 #include "cluster/state/boot_numbers.hpp"
 #include "cluster/state/state_view.hpp"
-#include "engine/partitioned_tables.hpp"
-#include "engine/value_files.hpp"
 #include "kv/model/run_counters.hpp"
 #include "node/autopilot/rejoin.hpp"
 #include "node/bootstrap/founding_record.hpp"
+#include "node/bootstrap/upgrade_wait.hpp"
 #include "node/join.hpp"
 #include "runtime/hello.hpp"
 #include "runtime/not_served.hpp"
@@ -158,8 +157,26 @@ Task<Status> Control::begin(const bool& closing) {
   const Duration patience =
       metadata_.view()->has_regions() ? catching_up_max_with_regions : catching_up_max;
   found_leader_ = (co_await metadata_.catch_up(loop.clock().now() + patience)).has_value();
-  steward_.start();
   peer_monitor_.start();
+  if (awaits_upgrade())
+    if (const Status raised = co_await upgrade(closing); !raised) co_return raised;
+  steward_.start();
+  co_return Status();
+}
+
+// Until the level has risen, the node may return to its earlier release. It therefore only
+// registers, and stores nothing that this release would reject.
+Task<Status> Control::upgrade(const bool& closing) {
+  if (const Status noted = note_unswept_rows(*parts_.storage.meta, level_); !noted) co_return noted;
+  liveness_.set_health(cluster::swim::health_not_serving);
+  start_registering();
+  const Status raised = co_await wait_for_upgrade(
+      {parts_.world.control(), metadata_, liveness_, parts_.config, self()}, closing);
+  if (!raised) co_return raised;
+  // Earlier releases are locked out before anything is stored in a format of the new level.
+  co_await commit_meta(cluster::identity_update(system_table, parts_.identity, level_));
+  liveness_.set_health({});
+  found_leader_ = true;
   co_return Status();
 }
 
@@ -200,13 +217,6 @@ Task<Status> Control::wait_for_view(const bool& closing) {
 
 void Control::adopt(const cluster::State& state) {
   adopt_founding(state.founding_id);
-  parts_.world.set_feature_level(state.feature_level);
-  if (supports(state.feature_level, Feature::partitioned_tables))
-    engine::enable_partitioned_tables(*parts_.storage.data);
-  if (supports(state.feature_level, Feature::value_files))
-    engine::enable_value_files(*parts_.storage.data, parts_.config.value_threshold);
-  if (supports(state.feature_level, Feature::value_dictionaries))
-    engine::enable_value_dictionaries(*parts_.storage.data);
   if (cluster::becomes_guarded(std::exchange(level_, state.feature_level), state.feature_level))
     nursery_.spawn(commit_meta(cluster::identity_update(system_table, parts_.identity, level_)));
 }
@@ -234,7 +244,7 @@ void Control::serve(kv::TransferHomes& homes, kv::RebuildGate& gate, kv::IndexBu
                        *parts_.storage.data, gate,
                        std::bind_front(&kv::IndexBuilder::is_built, &indexes), std::move(seeding)});
   mover_->start();
-  nursery_.spawn(register_run());
+  start_registering();
   if (!found_leader_) start_unregistered();
 }
 
@@ -284,14 +294,12 @@ Task<Message> Control::answer(NodeId from, Message request, Instant deadline) {
     return sizes_.answer(std::move(request));
   if (from != NodeId{} && request.kind == static_cast<std::uint16_t>(cluster::MessageKind::part))
     return answer_part(std::move(request), deadline);
-  if (from != NodeId{} && cluster::Takeover::takes(request))
+  if (from != NodeId{} && !awaits_upgrade() && cluster::Takeover::takes(request))
     return takeover_.answer(std::move(request), deadline);
   if (from != NodeId{} && autopilot_ &&
       request.kind >= static_cast<std::uint16_t>(AutopilotMessage::report) &&
       request.kind < static_cast<std::uint16_t>(AutopilotMessage::reply))
     return autopilot_(std::move(request));
-  if (request.kind == static_cast<std::uint16_t>(cluster::MessageKind::roster))
-    if (const auto asker = cluster::asker_of(request)) look_who_asks(*asker);
   return metadata_.answer(from, std::move(request), deadline);
 }
 
@@ -445,7 +453,7 @@ void Control::set_addresses() {
   const std::size_t loops = parts_.world.loop_count();
   for (std::size_t i = 0; i < loops; ++i) {
     Loop& loop = parts_.world.loop(i);
-    const bool named = loops > 1 && supports(state->feature_level, Feature::loop_positions);
+    const bool named = loops > 1 && !awaits_upgrade();
     post_to(loop.executor(), [&loop, peers, position = loop_position(i, loops), named] {
       if (named) loop.peers().set_loop_position(position);
       loop.peers().set_addresses(peers);
@@ -492,6 +500,10 @@ void Control::look_at_own_fate() {
   }
 }
 
+void Control::start_registering() {
+  if (!std::exchange(registers_, true)) nursery_.spawn(register_run());
+}
+
 Task<void> Control::register_run() {
   Loop& loop = parts_.world.control();
   while (!closing_ && !fence_.is_registered()) {
@@ -522,7 +534,7 @@ Task<void> Control::register_run() {
 }
 
 void Control::start_unregistered() {
-  if (!metadata_.view()->has_regions()) return;
+  if (awaits_upgrade() || !metadata_.view()->has_regions()) return;
   monitor_.seek_consent([this] {
     const cluster::Member* const own = member(*metadata_.state(), self());
     if (own == nullptr || own->lost || is_superseded(*own, parts_.identity)) return;
@@ -552,7 +564,8 @@ Task<WorkerStep> Control::monitor_peers() {
   remember_looks();  // whoever is slow is not always told as a change
   sample_transfers();
   parts_.world.region_links().measure(*liveness_.view());
-  if (fence_.is_registered() && keys_.is_stale()) nursery_.spawn(keys_.record_own_key());
+  if (fence_.is_registered() && !awaits_upgrade() && keys_.is_stale())
+    nursery_.spawn(keys_.record_own_key());
   if (forget_moved() || !departed_.empty()) set_addresses();
   co_return WorkerStep::idle(look_again);
 }
@@ -565,8 +578,7 @@ void Control::set_encrypted(bool encrypted) {
 
 Task<WorkerStep> Control::report_encryption() {
   const cluster::Member* const own = member(*metadata_.state(), self());
-  if (own == nullptr || own->run != parts_.run || own->encrypted == encrypted_ ||
-      !supports(level_, Feature::encryption_reports))
+  if (own == nullptr || own->run != parts_.run || own->encrypted == encrypted_)
     co_return WorkerStep::idle(look_again);
   Clock& clock = parts_.world.control().clock();
   cluster::Command command{cluster::ReportEncryption{self(), parts_.run, encrypted_},

@@ -1,6 +1,7 @@
 // What a node has on its control loop: metadata, liveness, its part in changes of topology.
 #pragma once
 
+#include "base/feature.hpp"
 #include "cluster/liveness.hpp"
 #include "cluster/metadata_fetcher.hpp"
 #include "cluster/relay/relay_world.hpp"
@@ -53,7 +54,7 @@ class Control final : private PeerHandler {
 
   /// Opens the metadata log, checks with the other members that this node may run, and takes part
   /// in the log. The first view is there when it returns; a node that joins may have to wait for
-  /// it, until `closing`.
+  /// it, until `closing`. So does one whose cluster is below feature_level_base.
   Task<Status> begin(const bool& closing);
   /// Once the data loops can answer: fetches and drops arcs, and registers this run.
   void serve(kv::TransferHomes& homes, kv::RebuildGate& gate, kv::IndexBuilder& indexes);
@@ -107,6 +108,8 @@ class Control final : private PeerHandler {
   Result<std::optional<cluster::State>> founding_state() const;
   IdentityMonitor::Parts monitor_parts();
   Task<Status> wait_for_view(const bool& closing);
+  bool awaits_upgrade() const { return level_ < feature_level_base; }
+  Task<Status> upgrade(const bool& closing);
   void adopt(const cluster::State& state);
   void adopt_founding(std::uint64_t founding);
   Task<void> announce_founding();
@@ -118,6 +121,7 @@ class Control final : private PeerHandler {
   Error removed() const;
   Error rejoin(cluster::Rejoin mode, std::vector<PeerAddress> members) const;
   void look_at_own_fate();
+  void start_registering();
   Task<void> register_run();
   void start_unregistered();
   Task<void> remember_refusal(std::string why);
@@ -167,6 +171,7 @@ class Control final : private PeerHandler {
   bool checked_ = false;       // the check at the start has passed
   std::uint32_t level_ = 0;    // the feature level of the last state that was adopted
   bool found_leader_ = false;  // at the start
+  bool registers_ = false;
   bool encrypted_ = false;
   bool closing_ = false;
   Nursery nursery_;  // last: what runs in it refers to all of the above

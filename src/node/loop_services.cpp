@@ -165,8 +165,15 @@ LoopServices::LoopServices(Loop& on, std::size_t at, Parts parts)
                      queue_tick) {
   parts.strong->set_sync_latency(index, statistics.latency[kv::Operation::put][kv::Stage::storage]);
   if (index == 0)
-    sweep = std::make_unique<kv::BucketSweep>(kv::BucketSweep::Parts{
-        parts.db, parts.transfer_lane, on, parts.metadata, parts.administration, governor});
+    sweep = std::make_unique<kv::BucketSweep>(
+        kv::BucketSweep::Parts{.db = parts.db,
+                               .lane = parts.transfer_lane,
+                               .loop = on,
+                               .metadata = parts.metadata,
+                               .administration = parts.administration,
+                               .governor = governor,
+                               .may_lack_places = parts.may_lack_places,
+                               .on_whole_sweep = parts.on_whole_sweep});
 }
 
 std::vector<kv::Homes::Home> LoopServices::homes_of(
@@ -300,7 +307,6 @@ void LoopServices::build_store(const std::vector<std::unique_ptr<LoopServices>>&
       [&clock = parts_.time.clock(index)] { return clock.span().latest; });
   http->set_gate(gate.get(), parts_.cors);
   http->set_slow(parts_.slow_request);
-  http->set_query_plus(parts_.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
   guard = std::make_unique<api::Guard>(*http, admission, loop.clock(), &http->unsent(), &meter);
   guard->close_failures_while([this, &observatory] { return !is_routable(observatory); });
 }
@@ -376,9 +382,8 @@ void LoopServices::build_background(const kv::HintCollaborators& with) {
   kv::NameCloser::Limits limits;
   limits.kept = parts_.repair.old_names;
   name_closer = std::make_unique<kv::NameCloser>(leading, limits);
-  sync_barrier = std::make_unique<kv::SyncBarrier>(
-      kv::SyncBarrier::Parts{with, parts_.hint_arrivals, parts_.horizon, *former_keys,
-                             parts_.repair.interval, parts_.db, parts_.transfer_lane});
+  sync_barrier = std::make_unique<kv::SyncBarrier>(kv::SyncBarrier::Parts{
+      with, parts_.horizon, *former_keys, parts_.repair.interval, parts_.db, parts_.transfer_lane});
   leftovers = std::make_unique<kv::LeftoverReporter>(with, parts_.administration);
   archive_comparer = std::make_unique<kv::ArchiveComparer>(with, parts_.db, parts_.transfer_lane);
   verifier = std::make_unique<kv::KeyVerifier>(
@@ -395,7 +400,6 @@ void LoopServices::list_workers() {
 Task<void> LoopServices::change(Terms terms) {
   http->set_names(std::move(terms.http_names));
   http->set_slow(terms.slow_request);
-  http->set_query_plus(terms.query_plus_literal ? QueryPlus::literal : QueryPlus::space);
   governor.limit(terms.pace);
   configure_queue(terms.pace.priority);
   co_return;

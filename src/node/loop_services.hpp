@@ -96,7 +96,6 @@ class LoopServices {
     kv::CanarySchedule scrub = {};
     SpanSink* spans = nullptr;
     Duration slow_request = {};
-    bool query_plus_literal = false;
     bool record_aws_settings = false;
     const api::CorsPolicy* cors = nullptr;
     const kv::ValueThrottle* value_throttle = nullptr;
@@ -105,6 +104,8 @@ class LoopServices {
     security::AccessControl* access = nullptr;  ///< Not null.
     StrongLoops* strong = nullptr;              ///< Not null.
     api::NodeUsage* usage = nullptr;            ///< Not null.
+    bool may_lack_places = false;               ///< See kv::BucketSweep::Parts.
+    std::function<void()> on_whole_sweep = {};
   };
   LoopServices(Loop& loop, std::size_t index, Parts parts);
 
@@ -122,7 +123,6 @@ class LoopServices {
     std::vector<std::string> http_names;
     kv::Pace::Limits pace = {};
     Duration slow_request{};
-    bool query_plus_literal = false;
   };
   Task<void> change(Terms terms);
 

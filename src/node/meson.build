@@ -35,6 +35,8 @@ node_cold = {
     'bootstrap/probe.cpp',
     'bootstrap/prober.cpp',
     'bootstrap/split_brain.cpp',
+    'bootstrap/upgrade_rules.cpp',
+    'bootstrap/upgrade_wait.cpp',
     'scrub/disk_scrub.cpp',
     'scrub/node_scrubs.cpp',
     'scrub/scrub.cpp',

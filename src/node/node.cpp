@@ -18,6 +18,7 @@
 #include "node/autopilot/rejoin.hpp"
 #include "node/autopilot/rejoin_cleaner.hpp"
 #include "node/bootstrap/bootstrapper.hpp"
+#include "node/bootstrap/upgrade_wait.hpp"
 #include "node/clock_monitor.hpp"
 #include "node/control.hpp"
 #include "node/data_documents.hpp"
@@ -173,6 +174,7 @@ class Node::Impl {
     world_.region_links().set_bulk_rate(config_.region_bytes_per_second);
     const Status part = co_await control_->begin(closing_);
     if (!part) co_return part;
+    enable_current_formats(*storage_.data, config_);
     co_return check_region_setting(*storage_.meta, *control_->metadata().view(), identity_->node,
                                    config_.region);
   }
@@ -310,8 +312,7 @@ class Node::Impl {
     scrub_->change(config);
     set_fairness(config);
     co_await access_->change(config);
-    const LoopServices::Terms terms{config.http_names, pace_limits(config), config.slow_request,
-                                    config.query_plus_literal};
+    const LoopServices::Terms terms{config.http_names, pace_limits(config), config.slow_request};
     for (const auto& services : loops_) {
       Task<void> changed = on_executor(services->loop.executor(), services->change(terms));
       co_await std::move(changed);
@@ -324,6 +325,8 @@ class Node::Impl {
   Status build_loops(kv::HomeMap map) {
     if (Status loaded = reader_.archive().load(*storage_.data, memory_.request_archive); !loaded)
       return loaded;
+    const Result<bool> unswept = has_unswept_rows(*storage_.meta);
+    if (!unswept) return unswept.error();
     time_.emplace(world_, control_->metadata(), identity_->node, *storage_.horizon);
     access_.emplace(NodeAccess::Parts{world_, time_->loop(0), *control_, *administration_, storage_,
                                       identity_->node, time_->clock(0)},
@@ -362,7 +365,6 @@ class Node::Impl {
                                     {},
                                     config_.spans,
                                     config_.slow_request,
-                                    config_.query_plus_literal,
                                     config_.record_aws_settings,
                                     config_.cors,
                                     &value_throttle_,
@@ -370,7 +372,9 @@ class Node::Impl {
                                     memory_.parsed_per_loop,
                                     &access_->control(),
                                     &strong_->loops(),
-                                    &usage_};
+                                    &usage_,
+                                    *unswept,
+                                    [this] { forget_unswept_rows(*storage_.meta); }};
     for (std::size_t i = 0; i < world_.loop_count(); ++i)
       loops_.push_back(std::make_unique<LoopServices>(time_->loop(i), i, parts));
     for (const auto& services : loops_) {

@@ -138,7 +138,6 @@ security::JwksKeeper::Parts jwks_parts(const NodeAccess::Parts& parts, const Nod
   return {access.identity,
           parts.loop.clock(),
           security::JwksCache(parts.world.files(), config.directory + "/jwks"),
-          [&access] { return supports(access.state()->feature_level, Feature::stored_jwt_keys); },
           [&world = parts.world] { return world.make_lane(security::jwks_lane_name); },
           log_jwks,
           [](const Error& error) {

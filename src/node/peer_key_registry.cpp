@@ -1,6 +1,5 @@
 #include "node/peer_key_registry.hpp"
 
-#include "base/feature.hpp"
 #include "cluster/state/node_keys.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/post.hpp"
@@ -22,7 +21,7 @@ PeerKeys peer_keys_of(const cluster::State& state) {
   for (const auto& [node, key] : state.node_keys) {
     const bool banned = is_key_banned(state, node);
     keys[key] = {node, banned};
-    if (banned || !supports(state.feature_level, Feature::autopilot)) continue;
+    if (banned) continue;
     keys[key].predecessors = other_key_users(state, node);
     keys[key].successors_from = state.next_node;
   }
@@ -46,7 +45,7 @@ bool PeerKeyRegistry::is_stale() const {
   const std::string key = world_.control().peers().own_key();
   if (recording_ || key.empty()) return false;
   const std::shared_ptr<const cluster::State> state = metadata_.state();
-  if (!state || !supports(state->feature_level, Feature::node_keys)) return false;
+  if (!state) return false;
   // An unrelated node's key cannot be recorded; the node reports that as a fault.
   for (const auto& [owner, known] : state->node_keys)
     if (known == key) return may_take_key(*state, self_, owner);
@@ -69,11 +68,9 @@ Task<void> PeerKeyRegistry::record_own_key() {
 
 Message PeerKeyRegistry::with_key(Message request, const std::string& key) const {
   if (request.kind != static_cast<std::uint16_t>(cluster::MessageKind::join)) return request;
-  const std::shared_ptr<const cluster::State> state = metadata_.state();
   Result<cluster::Command> command = cluster::decode_request(request);
   auto* const join = command ? std::get_if<cluster::Join>(&command->body) : nullptr;
-  if (join == nullptr || !state || !supports(state->feature_level, Feature::node_keys))
-    return request;
+  if (join == nullptr) return request;
   join->key = key;
   return cluster::encode_request(cluster::MessageKind::join, *command);
 }

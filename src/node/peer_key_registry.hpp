@@ -12,7 +12,7 @@ namespace ouro::node {
 /// The owners of all keys in the metadata. Keys of removed and lost nodes are banned.
 PeerKeys peer_keys_of(const cluster::State& state);
 
-/// For use on the control loop only. Keys are recorded from feature level 2 on.
+/// For use on the control loop only.
 class PeerKeyRegistry {
  public:
   PeerKeyRegistry(World& world, cluster::ReplicatedMetadata& metadata, NodeId self)

@@ -1,7 +1,6 @@
 #include "node/standing_faults.hpp"
 
 #include "api/monitoring/overview/reported_fault.hpp"
-#include "base/feature.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cluster/state/node_keys.hpp"
@@ -41,14 +40,6 @@ void check_peer_key(const SetupSigns& signs, Conditions& found) {
 
 void check_admin_tokens(const SetupSigns& signs, Conditions& found) {
   if (signs.access.mode == security::AuthMode::off) return;
-  if (!supports(signs.state.feature_level, Feature::access_control)) {
-    found.push_back({{.code = "auth_needs_feature_level",
-                      .text = "checks credentials, but users and tokens need feature level 2: "
-                              "raise it through a node that does not require authentication",
-                      .fix = "ouro cluster feature-level 2"},
-                     Condition::Report::if_lasting});
-    return;
-  }
   const cluster::AccessState& access = signs.state.access;
   const std::optional<security::TokenDigest> own =
       security::parse_admin_token(signs.access.admin_token);
@@ -100,6 +91,16 @@ void check_overruled_settings(const SetupSigns& signs, Conditions& found) {
             staging("zone", wish.zone));
   if (wish.weight != usual.weight && wish.weight != seat->weight)
     ignored("weight", wish.weight, seat->weight, staging("weight", std::to_string(wish.weight)));
+}
+
+// Left in place, they would apply to a later upgrade, and to whichever member has the name by then.
+void check_upgrade_options(const SetupSigns& signs, Conditions& found) {
+  if (signs.config.upgrade.without.empty() && !signs.config.upgrade.accept_data_loss) return;
+  found.push_back({{.code = "setting_ignored",
+                    .text = "ignores upgrade_without and accept_data_loss, because the upgrade has "
+                            "ended: remove them and restart the node",
+                    .fix = "ouro node config",
+                    .advisory = true}});
 }
 
 void check_lone_founder(const SetupSigns& signs, Conditions& found) {
@@ -163,13 +164,14 @@ std::vector<Condition> setup_conditions(const SetupSigns& signs) {
   check_peer_key(signs, found);
   check_admin_tokens(signs, found);
   check_overruled_settings(signs, found);
+  check_upgrade_options(signs, found);
   check_lone_founder(signs, found);
   check_replacement(signs, found);
   return found;
 }
 
 std::optional<Condition> memory_condition(const engine::IndexMemory& indexes,
-                                          std::size_t memory_bytes, bool partitions_tables) {
+                                          std::size_t memory_bytes) {
   if (indexes.needed_bytes <= indexes.capacity_bytes) return std::nullopt;
   // Rounded, so that the advice leaves room to grow and does not change with every flush.
   const std::size_t missing = indexes.needed_bytes - indexes.capacity_bytes;
@@ -177,9 +179,9 @@ std::optional<Condition> memory_condition(const engine::IndexMemory& indexes,
   return Condition{{.code = "memory_low",
                     .text = fmt::format(
                         "has too little memory for the indexes and filters of its data, so reads "
-                        "and writes wait for the disk more often: {}restart it with memory_mib "
+                        "and writes wait for the disk more often: restart it with memory_mib "
                         "= {}, or add nodes",
-                        partitions_tables ? "" : "raise the feature level, ", advised_mib),
+                        advised_mib),
                     .fix = "ouro node config"},
                    Condition::Report::if_lasting};
 }
@@ -190,15 +192,22 @@ std::vector<Condition> standing_conditions(
     const std::vector<std::unique_ptr<LoopServices>>& loops) {
   const std::shared_ptr<const cluster::State> state = control.metadata().state();
   const security::AccessSettings settings = *access.settings();
-  const raft::Configuration group = control.metadata().group().status().configuration;
+  const raft::GroupStatus log = control.metadata().group().status();
+  const raft::Configuration& group = log.configuration;
   std::vector<NodeId> voters(group.voters.begin(), group.voters.end());
   voters.insert(voters.end(), group.outgoing.begin(), group.outgoing.end());
   Conditions found = setup_conditions({*state, control.self(), config, settings, control.peer_key(),
                                        control.turns_away_members(), std::move(voters)});
   if (std::optional<Condition> low =
-          memory_condition(scarcest_index_memory(storage, config), config.memory_bytes,
-                           supports(state->feature_level, Feature::partitioned_tables)))
+          memory_condition(scarcest_index_memory(storage, config), config.memory_bytes))
     found.push_back(std::move(*low));
+  if (log.rejected_snapshot)
+    found.push_back(
+        {{.code = "metadata_snapshot_unreadable",
+          .text = fmt::format("cannot compact its metadata or catch up from a snapshot ({}): "
+                              "report this fault, and keep the node's data directory",
+                              log.problem),
+          .fix = "ouro node logs --level warn"}});
   if (const std::optional<Seed>& other = control.monitor().second_cluster())
     found.push_back(
         {{.code = "second_cluster",

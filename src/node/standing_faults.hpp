@@ -40,7 +40,7 @@ std::vector<Condition> setup_conditions(const SetupSigns& signs);
 /// The fault `memory_low`, if a database with a budget of `memory_bytes` cannot cache what its
 /// lookups need. Pure.
 std::optional<Condition> memory_condition(const engine::IndexMemory& indexes,
-                                          std::size_t memory_bytes, bool partitions_tables);
+                                          std::size_t memory_bytes);
 
 /// Adds the faults of the process and of the data loops. For the control loop.
 std::vector<Condition> standing_conditions(const Control& control, const NodeConfig& config,

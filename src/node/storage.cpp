@@ -1,6 +1,8 @@
 #include "node/storage.hpp"
 
 #include "engine/maintenance.hpp"
+#include "engine/partitioned_tables.hpp"
+#include "engine/value_files.hpp"
 #include "kv/model/object.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/directory_layout.hpp"
@@ -103,6 +105,12 @@ Result<std::unique_ptr<engine::Db>> open_meta(FileSystem& files, const std::stri
   meta.memtable_bytes = meta_memtable_bytes;
   meta.memory_bytes = meta_memory_bytes;
   return engine::Db::open(std::move(meta), files, {commit, background, background});
+}
+
+void enable_current_formats(engine::Db& db, const NodeConfig& config) {
+  engine::enable_partitioned_tables(db);
+  engine::enable_value_files(db, config.value_threshold);
+  engine::enable_value_dictionaries(db);
 }
 
 Result<Storage> Storage::open(World& world, const NodeConfig& config,

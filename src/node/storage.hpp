@@ -69,4 +69,8 @@ struct Storage {
   std::unique_ptr<engine::Db> data;
 };
 
+/// Lets a database of keys write the newest table and value files. Earlier releases cannot read
+/// them, so the cluster must have feature_level_base.
+void enable_current_formats(engine::Db& db, const NodeConfig& config);
+
 }  // namespace ouro::node

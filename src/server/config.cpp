@@ -2,6 +2,7 @@
 
 #include "base/address_text.hpp"
 #include "base/suggest.hpp"
+#include "base/text.hpp"
 #include "server/identity_config.hpp"
 #include "server/settings.hpp"
 
@@ -395,14 +396,7 @@ std::string render_cluster(const cluster::Settings& cluster) {
 
 std::optional<std::uint64_t> parse_hex(std::string_view text) {
   if (text.empty() || text.size() > 16) return std::nullopt;
-  std::uint64_t value = 0;
-  for (const char c : text) {
-    constexpr std::string_view digits = "0123456789abcdef";
-    const std::size_t digit = digits.find(c >= 'A' && c <= 'F' ? static_cast<char>(c + 32) : c);
-    if (digit == digits.npos) return std::nullopt;
-    value = value << 4 | digit;
-  }
-  return value;
+  return parse_integer<std::uint64_t>(text, 16);
 }
 
 Result<PeerPlace> parse_peer_place(const std::string& text) {

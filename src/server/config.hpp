@@ -80,8 +80,9 @@ struct Config {
   std::size_t audit_max_mib = 256;
   std::vector<std::string> audit_buckets;
   bool audit_key_names = false;
-  bool no_fair_pacing = false;       ///< Heavy tenants are never slowed down.
-  bool query_plus_literal = false;   ///< "+" in a query is a plus sign, not a space.
+  bool no_fair_pacing = false;               ///< Heavy tenants are never slowed down.
+  std::vector<std::string> upgrade_without;  ///< See node::UpgradeOptions.
+  bool accept_data_loss = false;
   bool record_aws_settings = false;  ///< In the buckets that CreateTable creates.
   bool read_only = false;            ///< Clients may look, and change nothing.
   std::optional<std::size_t> loops;  ///< Event loops; default: one per core.

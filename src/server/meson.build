@@ -17,7 +17,6 @@ server = declare_dependency(
     'process_exit.cpp',
     'process_faults.cpp',
     'reload.cpp',
-    'reload_report.cpp',
     'reload_socket.cpp',
     'secret_command.cpp',
     'node_config.cpp',

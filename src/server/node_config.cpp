@@ -30,7 +30,7 @@ node::NodeConfig node_config(const Config& config) {
   made.https = http_tls_mode(config) != TlsMode::off;
   made.http_names = config.http_names;
   made.no_fair_pacing = config.no_fair_pacing;
-  made.query_plus_literal = config.query_plus_literal;
+  made.upgrade = {config.upgrade_without, config.accept_data_loss};
   made.record_aws_settings = config.record_aws_settings;
   made.peer_port = self.peer_port;
   made.memory_bytes = config.memory_mib << 20;

@@ -8,7 +8,11 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
+#include <csignal>
 #include <limits>
+#include <optional>
+#include <system_error>
 #include <utility>
 
 namespace ouro::server {
@@ -37,6 +41,30 @@ std::optional<ucred> peer_of(const net::FileDescriptor& socket) {
   return peer;
 }
 
+/// Nothing unless process `pid` itself listens.
+std::optional<net::FileDescriptor> connect_for_reload(int pid) {
+  net::FileDescriptor node = new_reload_socket();
+  if (!use_reload_address(::connect, node, pid)) return std::nullopt;
+  if (const auto peer = peer_of(node); !peer || peer->pid != pid) return std::nullopt;
+  return node;
+}
+
+/// The node's error, which is empty if the reload succeeded.
+Result<std::string> receive_reload_outcome(const net::FileDescriptor& node,
+                                           std::chrono::milliseconds timeout) {
+  pollfd readable{node.get(), POLLIN, 0};
+  const auto wait = std::min<std::int64_t>(timeout.count(), std::numeric_limits<int>::max());
+  if (::poll(&readable, 1, static_cast<int>(wait)) <= 0)
+    return Error{ErrorCode::timeout, "did not finish its reload in time"};
+  std::array<char, reload_outcome_size_max> message{};
+  const ssize_t size = ::recv(node.get(), message.data(), message.size(), 0);
+  if (size <= 0)
+    return Error{ErrorCode::connection_lost,
+                 "did not report the outcome of its reload: it has exited, or belongs to another "
+                 "user"};
+  return std::string(message.begin() + 1, message.begin() + size);
+}
+
 }  // namespace
 
 // Containers that share a network can have equal process ids, so a taken address is no error.
@@ -56,32 +84,28 @@ std::vector<net::FileDescriptor> ReloadListener::take_waiting() const {
 }
 
 // The first byte keeps a success from looking like a closed connection.
-void send_reload_outcome(const net::FileDescriptor& command, const std::string& error) {
+void send_reload_outcome(const std::vector<net::FileDescriptor>& commands,
+                         const std::string& error) {
   const std::string message = ("=" + error).substr(0, reload_outcome_size_max);
   // A command that receives nothing fails by itself.
-  ::send(command.get(), message.data(), message.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  for (const net::FileDescriptor& command : commands)
+    ::send(command.get(), message.data(), message.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-std::optional<net::FileDescriptor> connect_for_reload(int pid) {
-  net::FileDescriptor node = new_reload_socket();
-  if (!use_reload_address(::connect, node, pid)) return std::nullopt;
-  if (const auto peer = peer_of(node); !peer || peer->pid != pid) return std::nullopt;
-  return node;
-}
-
-Result<std::string> receive_reload_outcome(const net::FileDescriptor& node,
-                                           std::chrono::milliseconds timeout) {
-  pollfd readable{node.get(), POLLIN, 0};
-  const auto wait = std::min<std::int64_t>(timeout.count(), std::numeric_limits<int>::max());
-  if (::poll(&readable, 1, static_cast<int>(wait)) <= 0)
-    return Error{ErrorCode::timeout, "did not finish its reload in time"};
-  std::array<char, reload_outcome_size_max> message{};
-  const ssize_t size = ::recv(node.get(), message.data(), message.size(), 0);
-  if (size <= 0)
-    return Error{ErrorCode::connection_lost,
-                 "did not report the outcome of its reload: it has exited, or belongs to another "
-                 "user"};
-  return std::string(message.begin() + 1, message.begin() + size);
+Status reload_process(int pid, std::chrono::milliseconds timeout) {
+  const std::optional<net::FileDescriptor> node = connect_for_reload(pid);
+  if (::kill(pid, SIGHUP) != 0)
+    return Error{ErrorCode::io, fmt::format("cannot signal process {}: {}", pid,
+                                            std::generic_category().message(errno))};
+  if (!node)
+    return Error{
+        ErrorCode::unsupported,
+        fmt::format("process {} was signaled, but does not report the outcome: see its log", pid)};
+  const Result<std::string> error = receive_reload_outcome(*node, timeout);
+  if (!error)
+    return Error{error.error().code, fmt::format("process {} {}", pid, error.error().message)};
+  if (error->empty()) return {};
+  return Error{ErrorCode::invalid_argument, *error};
 }
 
 }  // namespace ouro::server

@@ -8,7 +8,6 @@
 #include "net/disk/posix_file.hpp"
 
 #include <chrono>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,13 +27,11 @@ class ReloadListener {
 };
 
 /// `error` is empty if the reload succeeded.
-void send_reload_outcome(const net::FileDescriptor& command, const std::string& error);
+void send_reload_outcome(const std::vector<net::FileDescriptor>& commands,
+                         const std::string& error);
 
-/// Nothing unless process `pid` itself listens.
-std::optional<net::FileDescriptor> connect_for_reload(int pid);
-
-/// The node's error, which is empty if the reload succeeded. Errors: timeout; connection_lost.
-Result<std::string> receive_reload_outcome(const net::FileDescriptor& node,
-                                           std::chrono::milliseconds timeout);
+/// The command's side: sends SIGHUP to the node with process id `pid`, and returns the error that
+/// it reports. Error unsupported if the signal was sent to a process that reports nothing.
+Status reload_process(int pid, std::chrono::milliseconds timeout);
 
 }  // namespace ouro::server

@@ -34,7 +34,7 @@
 #include "server/process_exit.hpp"
 #include "server/process_faults.hpp"
 #include "server/reload.hpp"
-#include "server/reload_report.hpp"
+#include "server/reload_socket.hpp"
 #include "server/service_manager.hpp"
 #include "server/settings.hpp"
 #include "server/shutdown_watchdog.hpp"
@@ -77,7 +77,7 @@ class Run {
   Run(const ServeCommand& command, Config config, std::string address, net::IoWorld& world,
       node::Node& node, SpanExport& spans, ProcessBudget& budget, TlsService& tls,
       ServiceManager& manager, StartupServer& startup, ProcessFaults& faults, api::CorsPolicy& cors,
-      ReloadReporter& reloads)
+      const ReloadListener& reloads)
       : command_(command),
         config_(std::move(config)),
         address_(std::move(address)),
@@ -155,9 +155,9 @@ class Run {
 
  private:
   Task<void> reload_unasked() {
-    const std::uint64_t number = reloads_.start();
+    const std::vector<net::FileDescriptor> commands = reloads_.take_waiting();
     const Reload outcome = co_await reload();
-    reloads_.finish(number, outcome.error);
+    send_reload_outcome(commands, outcome.error);
   }
 
   /// Reads the configuration, and starts the threads that it needs before any of it is applied.
@@ -361,7 +361,7 @@ class Run {
   StartupServer& startup_;
   ProcessFaults& faults_;
   api::CorsPolicy& cors_;
-  ReloadReporter& reloads_;
+  const ReloadListener& reloads_;
   Status outcome_;
   std::atomic<bool> read_only_ = false;
   std::vector<std::unique_ptr<api::ReadOnly>> doors_;  // before what they let in
@@ -420,7 +420,7 @@ void set_machine(net::IoWorld& world, node::NodeConfig& told) {
 }
 
 Status serve(const ServeCommand& command, const Config& config, ServiceManager& manager) {
-  ReloadReporter reloads;
+  const ReloadListener reloads;
   const Result<std::string> address = resolve_bind(config);
   if (!address) return address.error();
   ProcessBudget budget(config, net::read_cgroup_limits());
@@ -438,9 +438,7 @@ Status serve(const ServeCommand& command, const Config& config, ServiceManager& 
   };
   node::NodeConfig told = node_config(config);
   set_storage_threads(config, world.loop_count(), told);
-  told.repair_waits = [&startup, &world] {
-    post_to(world.loop(0).executor(), [&startup] { startup.report_repair(); });
-  };
+  startup.report_waits(told);
   told.spans = &spans;
   told.cors = &cors;
   told.faults = [&faults] { return faults.current(); };

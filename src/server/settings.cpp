@@ -143,6 +143,18 @@ constexpr std::array table{
                                .kind = Kind::truth,
                                .help = "Bootstrap the cluster with the autopilot on. All initial "
                                        "members need it; implies require_all_founders."}),
+    Setting{.name = "upgrade_without",
+            .kind = Kind::list,
+            .value = "NAME",
+            .help = "Members that are gone for good. An upgrade that waits only for them declares "
+                    "them lost.",
+            .set = set_names<&Config::upgrade_without>,
+            .show = show_names<&Config::upgrade_without>},
+    plain<&Config::accept_data_loss>(
+        {.name = "accept_data_loss",
+         .kind = Kind::truth,
+         .help =
+             "Apply upgrade_without even if acknowledged writes may exist only on those members."}),
     Setting{
         .name = "http_names",
         .kind = Kind::list,
@@ -208,11 +220,6 @@ constexpr std::array table{
         {.name = "record_aws_settings",
          .kind = Kind::truth,
          .help = "Set aws_settings=record on the buckets that CreateTable creates."}),
-    plain<&Config::query_plus_literal>(
-        {.name = "query_plus_literal",
-         .kind = Kind::truth,
-         .help = "Decode \"+\" in a query string as a plus sign instead of a space.",
-         .live = true}),
     plain<&Config::no_fair_pacing>(
         {.name = "no_fair_pacing",
          .kind = Kind::truth,

@@ -3,6 +3,7 @@
 #include "net/os/signals.hpp"
 #include "node/upkeep/run_marker.hpp"
 #include "runtime/coroutine.hpp"
+#include "runtime/post.hpp"
 #include "server/access_config.hpp"
 #include "server/browser_filters.hpp"
 
@@ -40,10 +41,11 @@ bool is_disk_error(const Error& error) {
   });
 }
 
-void run_until_signal(net::IoWorld& world, ReloadReporter& reloads) {
+void run_until_signal(net::IoWorld& world, const ReloadListener& reloads) {
   const net::Signals signals(world.loop(0).executor(), [&world, &reloads](int number) {
     if (number != net::reload_signal) return world.stop();
-    reloads.finish(reloads.start(), "storage failed: check the disk and restart the node");
+    send_reload_outcome(reloads.take_waiting(),
+                        "storage failed: check the disk and restart the node");
   });
   world.run();
 }
@@ -62,13 +64,26 @@ StartupServer::StartupServer(Loop& loop, const Config& config, const std::string
   options_.connections_max = probe_connections_max;
 }
 
+void StartupServer::report_waits(node::NodeConfig& config) {
+  config.repair_waits = [this] { post_to(loop_.executor(), [this] { report_repair(); }); };
+  config.upgrade_waits = [this](const std::string& reason) {
+    post_to(loop_.executor(), [this, reason] { report_upgrade(reason); });
+  };
+}
+
 void StartupServer::report_repair() {
-  if (closed_ || reported_) return;
+  if (closed_ || !failure_ || std::exchange(repairs_, true)) return;
   const std::string problem =
       "the node's database was repaired, and accepts no writes yet: check that the disk has free "
       "space";
   spdlog::warn("msg={:?}", problem);
   report({problem, 1});
+}
+
+void StartupServer::report_upgrade(const std::string& reason) {
+  if (closed_ || !failure_) return;
+  manager_.serving("Waiting for the upgrade of the cluster; see the log");
+  report({reason, 0, "upgrade"});
 }
 
 bool StartupServer::report_failure(const Error& why) {

@@ -12,8 +12,8 @@ TEST_CASE("a feature is supported from its level on") {
 }
 
 TEST_CASE("requiring a feature below its level says how to raise the level") {
-  CHECK(require(4, Feature::range_streams).has_value());
-  const Status early = require(3, Feature::range_streams, "streaming");
+  CHECK(require(4, Feature::default_regions).has_value());
+  const Status early = require(3, Feature::default_regions, "streaming");
   REQUIRE(early.has_error());
   CHECK(early.error().code == ErrorCode::unsupported);
   CHECK(early.error().message.starts_with("streaming needs feature level 4"));

@@ -245,8 +245,8 @@ TEST_CASE("below the base level, the log takes only the commands that lead to it
   for (const CommandBody& body : every_command()) {
     const std::string_view kind = name(command(body));
     CAPTURE(kind);
-    const bool leads_up =
-        kind == "register" || kind == "forget_lost" || kind == "set_feature_level";
+    const bool leads_up = kind == "register" || kind == "abort" || kind == "forget_lost" ||
+                          kind == "set_feature_level";
     for (const std::uint32_t level : {feature_level_min, feature_level_base - 1}) {
       const Status checked = check_level(command(body), level);
       REQUIRE(checked.has_value() == leads_up);

@@ -84,8 +84,8 @@ class Runbook(Lint):
 class Features(Lint):
     ROWS = "| 2 | `locks`, `users` | Neither exists |\n| 3 | `relay` | No call is forwarded |\n"
 
-    def project(self, rows=ROWS, source=""):
-        table = "  locks = 200,\n  users,\n  relay = 300,\n"
+    def project(self, rows=ROWS, source="", base=1):
+        table = f"feature_level_base = {base};\n  locks = 200,\n  users,\n  relay = 300,\n"
         return {check_features.TABLE: table, f"{check_features.RELEASES}/1.md": rows, "src/a.cpp": source}
 
     def test_named_features_and_other_levels_are_accepted(self):
@@ -97,6 +97,11 @@ class Features(Lint):
         self.rejects(check_features, self.project(self.ROWS.replace("users", "roles")),
                      "users has no row", "no feature roles")
         self.rejects(check_features, self.project(self.ROWS.replace("3", "4")), "relay has level 3, not 4")
+
+    def test_only_replay_may_name_a_feature_of_the_base_level(self):
+        self.rejects(check_features, self.project(source="Feature::users", base=2), "src/a.cpp: every node that serves")
+        self.accepts(check_features, self.project(self.ROWS.replace("users", "roles"), "Feature::relay", base=2)
+                     | {"src/cluster/apply/a.cpp": "Feature::users"})
 
     def test_a_comparison_with_a_number_is_rejected(self):
         for source in ("view->feature_level() >= 3", "state.feature_level <\n 2", "4u == a.view()->feature_level()",

@@ -82,11 +82,12 @@ CommandBody::~CommandBody() = default;
 std::string_view name(const Command& command) { return kinds[command.body.index()].name; }
 
 Status check_level(const Command& command, std::uint32_t level) {
-  // Members of older releases may still be in the metadata group, and these three are all that
-  // they must read until the level rises.
+  // Members of older releases may still be in the metadata group. Until the level rises, they get
+  // only the commands of the upgrade, which every release reads.
   const CommandBody& body = command.body;
   if (level < feature_level_base && !std::holds_alternative<Register>(body) &&
-      !std::holds_alternative<ForgetLost>(body) && !std::holds_alternative<SetFeatureLevel>(body))
+      !std::holds_alternative<Abort>(body) && !std::holds_alternative<ForgetLost>(body) &&
+      !std::holds_alternative<SetFeatureLevel>(body))
     return Error{ErrorCode::busy,
                  "the cluster is being upgraded: start this release on all members, and retry"};
   return require(level, kinds[body.index()].feature,

@@ -452,7 +452,7 @@ struct Command {
 std::string_view name(const Command& command);
 /// Keeps a command out of the log if a member may be unable to read it, which would end it.
 /// Errors: unsupported if it needs a higher level; busy below `feature_level_base`, for everything
-/// but Register, ForgetLost and SetFeatureLevel.
+/// but Register, Abort, ForgetLost and SetFeatureLevel.
 Status check_level(const Command& command, std::uint32_t level);
 
 }  // namespace ouro::cluster

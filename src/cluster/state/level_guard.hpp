@@ -12,6 +12,7 @@ namespace ouro::cluster {
 /// support the level reject that format. Without it, only the other members would turn such a
 /// release away, and it would serve while they are down.
 constexpr std::uint8_t guard_format(std::uint32_t level) {
+  if (supports(level, Feature::identity_v10)) return 10;
   if (supports(level, Feature::identity_v9)) return 9;
   if (supports(level, Feature::identity_v8)) return 8;
   if (supports(level, Feature::identity_v7)) return 7;

@@ -49,11 +49,11 @@ struct Node {
 enum class Conflicts : std::uint8_t {
   siblings,  ///< All are kept until a write says that it replaces them.
   lww,       ///< The latest by (stamp, dot) is kept; what is discarded is counted.
-  strong,    ///< There are none: Raft shards order all writes. Needs feature level 2.
+  strong,    ///< There are none: Raft shards order all writes.
 };
 
-/// What a bucket's keys hold. Documents, counters and sets merge concurrent writes by themselves,
-/// and need feature level 3. `dynamodb` is for strong buckets only, and needs level 5.
+/// What a bucket's keys hold. Documents, counters and sets merge concurrent writes by themselves.
+/// `dynamodb` is for strong buckets only.
 enum class BucketType : std::uint8_t { value, document, counter, set, dynamodb };
 
 constexpr std::string_view name(BucketType type) {
@@ -114,7 +114,6 @@ struct BucketProperties {
   std::uint64_t quota = 0;            ///< Bytes of keys and values; 0: unlimited.
   /// A strong bucket doubles its shards when most are larger than this. 0: never.
   std::uint32_t shard_mib = 0;
-  // From Feature::history on:
   std::uint64_t history_seconds = 0;  ///< How long changes are kept; 0: unset. Implies `watch`.
   std::uint32_t history_mib = 0;      ///< 0: the default of history_bytes().
   bool old_values = false;  ///< A strong bucket's changes keep what they replaced. Implies `watch`.
@@ -125,7 +124,7 @@ struct BucketProperties {
     const std::uint64_t usual_mib = history_seconds != 0 ? 8192 : 256;
     return (history_mib != 0 ? history_mib : usual_mib) << 20;
   }
-  /// Whether any property of Feature::history is set.
+  /// Whether any property of its history is set.
   bool has_history_properties() const {
     return history_seconds != 0 || history_mib != 0 || old_values ||
            aws_settings != AwsSettings::enforce;
@@ -252,7 +251,6 @@ inline std::vector<NodeId> fallbacks_in(const ring::Ring& ring, ring::Arc arc, u
 }
 
 /// What determines the holders of arcs, apart from the rings and the members' leftovers (R20).
-/// Below Feature::arc_holders it has its default value.
 struct HolderState {
   Epoch changed_at = 0;  ///< When the assignment of holders to arcs last changed.
   FallbackNodes fallback_nodes = FallbackNodes::all;
@@ -285,7 +283,7 @@ struct ViewParts {
   std::optional<BucketChange> bucket_change = {};
   /// The names in `buckets` that are not configured, and so change with the defaults.
   ChunkedMap<std::monostate> by_defaults = {};
-  std::uint32_t feature_level = feature_level_min;
+  std::uint32_t feature_level = feature_level_base;
   SharedMap<StrongBucket> strong = {};
   /// Of the boot that each member has registered last, if that has one.
   std::map<NodeId, CounterSlot> counter_slots = {};

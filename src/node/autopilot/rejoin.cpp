@@ -1,6 +1,5 @@
 #include "node/autopilot/rejoin.hpp"
 
-#include "base/feature.hpp"
 #include "base/fields.hpp"
 #include "engine/offline/repair.hpp"
 #include "node/bootstrap/identity_rules.hpp"

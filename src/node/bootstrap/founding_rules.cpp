@@ -32,8 +32,7 @@ std::string entry_objection(const PeerReport& report, const FoundingRecord& own)
         "the data directory is empty, and node {} was removed from the cluster at {}: start this "
         "node with --join and without the list of initial members",
         to_integer(record.node), address_text(report.place));
-  // A roster does not say whose directory it was, so after an own request the log decides.
-  const bool own_request = own.admission_requested && (record.same_directory || report.from_roster);
+  const bool own_request = own.admission_requested && record.same_directory;
   const bool never_ran = !record.has_directory || (record.same_directory && record.run == 0);
   if (record.fate == MemberFate::present && (own_request || never_ran)) return {};
   return fmt::format(
@@ -83,7 +82,7 @@ FoundingStep step_towards_cluster(const NodeConfig& config, const FoundingRecord
   if (all_respond) return step_with_reason(FoundingAction::follow_file, {});
   return step_with_reason(
       FoundingAction::wait,
-      "an initial member runs an older release, so all initial members must respond");
+      "an initial member was bootstrapped by release 0.1.0, so all initial members must respond");
 }
 
 FoundingStep step_towards_founding(const NodeConfig& config, const NodeDescription& self,

@@ -1,12 +1,10 @@
 #include "node/bootstrap/probe.hpp"
 
 #include "base/address_text.hpp"
-#include "cluster/cluster_wire.hpp"
 #include "cluster/state/rules.hpp"
 #include "cluster/state/shared_fields.hpp"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 namespace ouro::node {
@@ -112,30 +110,6 @@ PeerReport make_report(NodeDescription self, const cluster::State* state,
   for (const cluster::Loss& loss : state->losses) report.losses.push_back(loss.id);
   for (const auto& [node, member] : state->members)
     if (!member.lost) report.members.push_back({node, member.host, member.peer_port});
-  return report;
-}
-
-PeerReport report_from_roster(const cluster::Welcome& roster, const NodeDescription& sender) {
-  PeerReport report;
-  report.from_roster = true;
-  report.peer.phase = NodePhase::registered;
-  report.peer.cluster = roster.cluster;
-  report.peer.node = roster.node;
-  // Such a peer never yields to another run, so it counts as the older one.
-  report.peer.uptime_ms = std::numeric_limits<std::uint64_t>::max();
-  report.hash_seed = roster.hash_seed;
-  report.epoch = 1;
-  report.unused = roster.begun.empty();
-  report.members = roster.members;
-  if (sender.cluster != roster.cluster || sender.node >= roster.next_node) return report;
-  MemberRecord& record = report.record.emplace();
-  record.node = sender.node;
-  record.has_directory = std::ranges::find(roster.begun, sender.node) != roster.begun.end();
-  const auto listed = std::ranges::find(roster.members, sender.node, &PeerAddress::node);
-  if (listed == roster.members.end())
-    record.fate = MemberFate::removed;
-  else
-    record.address = {listed->host, listed->port};
   return report;
 }
 

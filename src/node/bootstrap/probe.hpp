@@ -15,10 +15,6 @@
 #include <string>
 #include <vector>
 
-namespace ouro::cluster {
-struct Welcome;
-}
-
 namespace ouro::node {
 
 /// How far a process is in its start. Ordered.
@@ -81,18 +77,13 @@ struct PeerReport {
   cluster::Rejoin rejoin = cluster::Rejoin::never;  ///< Of the sender's directory.
 
   // Not on the wire.
-  Seed place;                ///< The address that responded.
-  bool from_roster = false;  ///< The peer predates probes; see report_from_roster().
+  Seed place;  ///< The address that responded.
 };
 
 /// The report of the node `self`, whose metadata is `state` (null if it has none). The sender is
 /// looked up by its directory, else by its node id, else by its name.
 PeerReport make_report(NodeDescription self, const cluster::State* state,
                        const NodeDescription& sender);
-
-/// Converts the roster of a release that has no probes. A roster names neither directories nor
-/// runs, so `same_directory` is false and the runs are 0.
-PeerReport report_from_roster(const cluster::Welcome& roster, const NodeDescription& sender);
 
 Message encode_probe(const NodeDescription& sender);
 Message encode_report(const PeerReport& report);

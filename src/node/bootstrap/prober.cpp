@@ -1,6 +1,5 @@
 #include "node/bootstrap/prober.hpp"
 
-#include "cluster/cluster_wire.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/when_all.hpp"
 
@@ -102,11 +101,7 @@ Task<std::vector<PeerReport>> Prober::probe(std::vector<Seed> addresses, NodeDes
   const Batch batch = co_await run(std::move(probes), timeout);
   ContactFailures failures;
 
-  // The sender's address makes the peer dial it there, which only an active node may cause.
-  std::optional<cluster::Register> asker;
-  if (sender.phase >= NodePhase::active) asker = {sender.node, sender.registration};
   std::vector<PeerReport> reports;
-  std::vector<Query> fallback;
   for (std::size_t i = 0; i < batch.responses.size(); ++i) {
     const std::optional<Message>& response = batch.responses[i];
     if (!response) {
@@ -115,21 +110,11 @@ Task<std::vector<PeerReport>> Prober::probe(std::vector<Seed> addresses, NodeDes
     }
     Result<PeerReport> report = decode_report(*response);
     if (!report) {
-      fallback.push_back({addresses[i], cluster::encode_roster_request(asker)});
+      failures.add(addresses[i], report.error());
     } else if (report->peer.registration.run != sender.registration.run) {
       report->place = addresses[i];
       reports.push_back(std::move(*report));
     }
-  }
-
-  const auto rosters = co_await send(fallback, timeout);
-  for (std::size_t i = 0; i < rosters.size(); ++i) {
-    const std::optional<Message>& response = rosters[i];
-    if (!response) continue;
-    const Result<cluster::Welcome> roster = cluster::decode_welcome(*response);
-    if (!roster) continue;
-    reports.push_back(report_from_roster(*roster, sender));
-    reports.back().place = fallback[i].address;
   }
   probe_failures_ = std::move(failures);
   co_return reports;

@@ -38,8 +38,7 @@ class Prober {
   /// The response to each query, in order; nothing where none came within `timeout`.
   Task<std::vector<std::optional<Message>>> send(std::vector<Query> queries, Duration timeout);
 
-  /// The reports of the processes at `addresses`, other than the sender's own. A peer that does not
-  /// know probes is asked for its roster, which may take another `timeout`.
+  /// The reports of the processes at `addresses`, other than the sender's own.
   Task<std::vector<PeerReport>> probe(std::vector<Seed> addresses, NodeDescription sender,
                                       Duration timeout);
 

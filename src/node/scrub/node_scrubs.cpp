@@ -11,10 +11,7 @@ namespace {
 
 Scrub::Parts scrub_parts(std::string name, kv::ScrubTarget& target, const NodeScrubs::Parts& node,
                          const ScrubTimes& times) {
-  const auto may_store = [&metadata = node.metadata] {
-    return metadata.view()->supports(Feature::stored_scrubs);
-  };
-  return {std::move(name), target, node.loop, *node.storage.meta, system_table, may_store, times};
+  return {std::move(name), target, node.loop, *node.storage.meta, system_table, times};
 }
 
 void apply_scrub_action(Scrub& scrub, std::string_view action) {

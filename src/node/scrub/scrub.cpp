@@ -52,7 +52,7 @@ void Scrub::store() {
   ScrubRecord row = record_;
   // Only the next run has to find the damage again, so the schedule in memory stays as it is.
   if (parts_.target.is_damaged()) row.unchecked_since = long_ago;
-  if (row == stored_ || !parts_.may_store()) return;
+  if (row == stored_) return;
   engine::Batch batch;
   batch.put(parts_.table, parts_.name, encode_scrub_record(row));
   store_status_ = parts_.db.commit(std::move(batch), engine::Durability::disk,

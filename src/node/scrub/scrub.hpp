@@ -23,7 +23,6 @@ class Scrub final : public Worker {
     Loop& loop;
     engine::Db& db;
     engine::TableId table{};
-    std::function<bool()> may_store;
     ScrubTimes times = {};
   };
   /// Reads the row.

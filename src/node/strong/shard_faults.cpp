@@ -87,7 +87,7 @@ void add_large_shards(const strong::Report& report, const cluster::View& view,
   if (const auto count = std::ranges::count_if(report.replicas, is_large); count > 1)
     fault.text += fmt::format(" (and {} more)", count - 1);
   const unsigned doubled = 2 * view.strong(first->bucket)->count();
-  if (doubled <= cluster::shards_max && view.supports(Feature::shard_growth))
+  if (doubled <= cluster::shards_max)
     fault.fix = shell_command(with_operands({"ouro", "bucket", "set"},
                                             {first->bucket, fmt::format("shards={}", doubled)}));
   faults.push_back(std::move(fault));

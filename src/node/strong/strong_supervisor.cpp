@@ -1,8 +1,6 @@
 #include "node/strong/strong_supervisor.hpp"
 
 #include "base/feature.hpp"
-#include "engine/partitioned_tables.hpp"
-#include "engine/value_files.hpp"
 #include "kv/rebuild/refill.hpp"
 #include "kv/storage/tables.hpp"
 #include "node/strong/shard_faults.hpp"
@@ -143,14 +141,7 @@ Task<Status> StrongSupervisor::maintain() {
     const Status opened = co_await open_database();
     if (!opened) co_return opened;
   }
-  if (const auto state = parts_.metadata.state(); !worker_.closing() && state) {
-    if (supports(state->feature_level, Feature::partitioned_tables))
-      engine::enable_partitioned_tables(*database_.db());
-    if (supports(state->feature_level, Feature::value_files))
-      engine::enable_value_files(*database_.db(), parts_.config.value_threshold);
-    if (supports(state->feature_level, Feature::value_dictionaries))
-      engine::enable_value_dictionaries(*database_.db());
-  }
+  if (!worker_.closing()) enable_current_formats(*database_.db(), parts_.config);
   database_.share_memory(parts_.storage, parts_.config);
   // First, because a replica that meets unannounced corruption in its log resets itself.
   const Status repaired = co_await repair_files();
@@ -246,7 +237,6 @@ Task<Status> StrongSupervisor::attach() {
 // A value file stays until its unreadable values have been replaced, and delays no other file.
 Task<Status> StrongSupervisor::repair_files() {
   const engine::Health health = engine::maintenance(*database_.db()).health();
-  const bool repairs = parts_.metadata.view()->supports(Feature::shard_repair);
   std::optional<engine::DamagedFile> discarded;
   std::vector<std::string> keys;
   Status all;
@@ -259,7 +249,7 @@ Task<Status> StrongSupervisor::repair_files() {
       all = found.error();
     else if (found->quarantined)
       spdlog::warn("msg=\"corrupt value file quarantined\" file={:?}", file.path);
-    else if (found->is_value_file && (repairs || found->keys.empty()))
+    else if (found->is_value_file)
       keys.insert(keys.end(), found->keys.begin(), found->keys.end());
     else if (!discarded)
       discarded = file;

@@ -213,7 +213,6 @@ void DiskMonitor::report_health() {
   cluster::swim::Health health = check_sickness();
   if (reported) health |= cluster::swim::health_disk_stall;
   if (reported && !parts_.is_serving()) health |= cluster::swim::health_not_serving;
-  // Older releases take any bit for a degraded node, so this one needs no feature level.
   if (!stalled_ && worst_write_health(parts_.storage).writes == engine::WriteState::disk_full)
     health |= cluster::swim::health_disk_full;
   parts_.control.liveness().set_health(health);

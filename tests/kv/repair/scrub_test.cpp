@@ -1,8 +1,8 @@
 // Copies that differ although their clocks agree are found and named, never merged away.
+#include "kv/flow/in_pieces.hpp"
 #include "kv/model/retries.hpp"
 #include "kv/model/types/member_key.hpp"
 #include "kv/model/types/share.hpp"
-#include "kv/repair/in_pieces.hpp"
 #include "kv/storage/tables.hpp"
 #include "tests/kv/transfer_steps.hpp"
 #include "tests/support/catch.hpp"

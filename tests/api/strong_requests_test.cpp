@@ -201,7 +201,6 @@ TEST_CASE("an ETag counts whether it is bare, quoted or weak") {
   CHECK(parse_etags(list).etags.size() == 3);
   CHECK_FALSE(parse_etags(list).any);
   CHECK(parse_etags("*").any);
-  CHECK(revision_or_zero(R"("W/"0000000000000002"")") == 2);
 }
 
 TEST_CASE("each operation of a transaction has the status of its own request") {

@@ -334,7 +334,8 @@ TEST_CASE("a change waits for the owners of a layout only once an ordinary bucke
   CHECK(state.change->arcs[arcs[1]].session > session);
   CHECK(source_quorums(state, family, owners).size() == 4);
   CHECK_FALSE(ArcLists(state).witnesses(arcs[1], family).empty());
-  CHECK(arcs_to_finish(state, ArcLists(state), without_ap).empty());
+  // A move within one region needs no confirmation from another.
+  CHECK(arcs_to_finish(state, ArcLists(state), without_ap).size() == 1);
   refused(state, ForgetLost{nodes({6}), false});
 }
 

@@ -160,9 +160,6 @@ TEST_CASE("stable nodes join together, after the arcs are doubled", "[autopilot]
 
 TEST_CASE("a new node relieves nodes whose disks are above the limit", "[autopilot]") {
   Fixture f(7, 128, 1);
-  ring::PlanRequest balanced{.arc_count = 128};
-  for (std::uint32_t node = 1; node <= 7; ++node) balanced.members.push_back({NodeId(node), "0"});
-  f.state.table.owners = ring::make_plan(balanced)->owners;
   for (const auto& [node, known] : f.state.members)
     f.space.disks[node] = {1'000'000, 40'000, 850'000};
   Join wish = join(8, "n8", {"0"});

@@ -13,7 +13,7 @@ using namespace testing;
 /// `nodes` nodes with 16 arcs, and a committed change in which one more joins.
 State joining(std::uint32_t nodes) {
   State state = serving(nodes);
-  done(state, Join{registration(500), "new", {}});
+  done(state, upgraded(join(500, "new")));
   const Result<TopologyPlan> plan = plan_change(state, {});
   REQUIRE(plan.has_value());
   done(state, commit_of(*plan));
@@ -68,7 +68,7 @@ TEST_CASE("no arc is started while one of them has nobody left to go to") {
   BucketProperties one;
   one.n = 1;
   done(state, SetBucket{"one", one});
-  done(state, Join{registration(500), "new", {}});
+  done(state, upgraded(join(500, "new")));
   done(state, commit_of(*plan_change(state, {})));
   CHECK_FALSE(arcs_to_start(state, ArcLists(state), 2).empty());
   done(state, ForgetLost{{newcomer(state)}, true});
@@ -118,7 +118,7 @@ TEST_CASE("a bucket that reads from one replica needs all old owners to know") {
   BucketProperties quick = state.defaults;
   quick.r = 1;
   done(state, SetBucket{"quick", quick});
-  done(state, Join{registration(500), "new", {}});
+  done(state, upgraded(join(500, "new")));
   done(state, commit_of(*plan_change(state, {})));
   const ring::Arc arc = read_new(state);
   const ArcLists lists(state);

@@ -73,8 +73,9 @@ class PendingHints:
         # Until n3 returns, the cluster cannot close earlier boots, which ends a cursor of this age.
         self.assertEqual(follow_watch(self.nodes[1], "events", self.release.expected["watch_cursor"], len(CHANGES)),
                          CHANGES)
+        # The others are older than a day, and go to a replica that runs.
         servers.wait_until(lambda: sum(node.metric("ouro_hints") for node in self.nodes[:2])
-                           > len(self.release.expected["only_in_hints"]), "the hints are counted")
+                           >= len(self.release.expected["only_in_hints"]), "the hints are counted")
         self.nodes[2].launch(CURRENT)
         wait_until_serving(self.nodes)
         self.assert_whole()

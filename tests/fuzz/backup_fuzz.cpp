@@ -30,7 +30,7 @@ void try_manifest_version(std::string_view open, std::string_view content, std::
   if (!manifest) return;
   static_cast<void>(sequence_of(manifest->summary.id));
   for (const BucketBackup& bucket : manifest->buckets)
-    static_cast<void>(fit_properties(bucket.info, 3, 4));
+    static_cast<void>(fit_properties(bucket.info, 3));
   const std::string sealed = seal_manifest(*manifest, nullptr, random);
   const Result<Manifest> again = parse_manifest(sealed);
   check(again.has_value() && seal_manifest(*again, nullptr, random) == sealed);

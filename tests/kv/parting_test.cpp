@@ -166,6 +166,8 @@ TEST_CASE("marks of thousands of unsettled keys follow their bucket later", "[pa
   t.b().settle();
   CHECK(marks(t.b(), arc1) == 0);
   CHECK(t.b().home().state().log_is_whole(own_arc1));
+  t.a().put(2, "new");
+  t.a().settle();  // the source has a long log to split too
   REQUIRE(t.b().run(t.b().receiver().pull(order(t.b(), source_a, own_arc1))));
   for (int round = 0; round < 8; ++round) t.b().settle();
   CHECK(t.b().home().state().settled(own_arc1));

@@ -257,7 +257,8 @@ std::size_t TransferHost::rows(engine::TableId table) {
   std::size_t count = 0;
   const auto rows = db().scan(table, {});
   const auto of_arcs = [table](std::string_view key) {
-    return table != clocks_table || !(key.starts_with(stamp_prefix()) || key.starts_with('b'));
+    return table != clocks_table ||
+           !(key.starts_with(stamp_prefix()) || key.starts_with('b') || key.starts_with('j'));
   };
   for (rows->seek_to_first(); rows->valid(); rows->next()) count += of_arcs(rows->key());
   return count;

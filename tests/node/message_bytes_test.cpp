@@ -192,8 +192,7 @@ TEST_CASE("bootstrap messages keep their bytes") {
                 "686f737418191a1b06070000000000000001/ 0 2");
   const MemberRecord record{NodeId(10), MemberFate::removed, true, false, 11, 12, {"a", 13}};
   const PeerReport report{self,          8,     9,  true,  record, {{NodeId(14), "b", 15}},
-                          Seed{"c", 16}, false, {}, false, {},     {},
-                          false};
+                          Seed{"c", 16}, false, {}, false, {},     {}};
   check_message(report, encode_report, decode_report,
                 "171 "
                 "040100000000000000020000000000000003016e017a05150000000000000016000000000000001704"

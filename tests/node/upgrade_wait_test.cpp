@@ -5,6 +5,7 @@
 #include "node/storage.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
+#include "tests/support/must.hpp"
 
 #include <map>
 #include <string>
@@ -123,10 +124,9 @@ TEST_CASE("a waiting node leaves an identity that its release can open") {
   old.nodes.scheduler().run_for(30s);
   old.nodes.kill(n1);
   old.nodes.offline(n1, [](engine::Db& meta) {
-    const cluster::Identity identity = cluster::read_identity(meta, system_table).value().value();
-    CHECK(identity.founding == 0);
-    CHECK(identity.guard == 0);
-    CHECK(has_unswept_rows(meta).value());
+    const auto identity = must(cluster::read_identity(meta, system_table));
+    CHECK((identity && identity->founding == 0 && identity->guard == 0));
+    CHECK(must(has_unswept_rows(meta)));
   });
 }
 
@@ -136,7 +136,7 @@ TEST_CASE("the mark of unswept rows lasts until the whole table has been swept")
   REQUIRE(old.serve(3));
   old.nodes.scheduler().run_for(60s);
   old.nodes.shut_down(n1);
-  old.nodes.offline(n1, [](engine::Db& meta) { CHECK_FALSE(has_unswept_rows(meta).value()); });
+  old.nodes.offline(n1, [](engine::Db& meta) { CHECK_FALSE(must(has_unswept_rows(meta))); });
 }
 
 TEST_CASE("an upgrade goes on without a named member, and its nodes restart from a snapshot") {

@@ -1,5 +1,6 @@
 #include "cli/commands/recover_command.hpp"
 
+#include "base/feature.hpp"
 #include "base/shell_operands.hpp"
 #include "base/shell_words.hpp"
 #include "cli/commands/command_set.hpp"
@@ -119,6 +120,12 @@ std::optional<int> refused(const RecoverCommand& command, Meta& meta, const std:
   return std::nullopt;
 }
 
+/// A node whose data is below the base level is not ready before the other members have started.
+bool starts_together(const RecoverCommand& command, const node::Standing& standing) {
+  return command.from_backup ||
+         (standing.state && standing.state->feature_level < feature_level_base);
+}
+
 int lead(const RecoverCommand& command, Meta& meta, const node::Standing& standing) {
   if (const Status may = node::may_take_over(standing, command.from_backup); !may)
     return fail(may.error());
@@ -149,8 +156,9 @@ int lead(const RecoverCommand& command, Meta& meta, const node::Standing& standi
   if (command.from_backup) words.emplace_back("--from-backup");
   words.insert(words.end(), {"--follow", token});
   const int printed = print(shell_command(words) + "\n");
-  say(command.from_backup ? "Then start all nodes."
-                          : "Then start this node. When it is ready, start the others.");
+  say(starts_together(command, standing)
+          ? "Then start all nodes."
+          : "Then start this node. When it is ready, start the others.");
   return printed;
 }
 
@@ -170,10 +178,11 @@ int follow(const RecoverCommand& command, Meta& meta, const node::Standing& stan
   const Status waits = node::wait_for(*meta.db, *leader, command.accept_log_loss);
   if (!waits) return fail(waits.error());
   if (command.json) return print("{\"follows\":true}\n");
-  say(command.from_backup ? "This node will copy the metadata from the new leader. Start all nodes "
-                            "once each has been prepared."
-                          : "This node will copy the metadata from the new leader. Start it once "
-                            "the leader is ready.");
+  say(starts_together(command, standing)
+          ? "This node will copy the metadata from the new leader. Start all nodes "
+            "once each has been prepared."
+          : "This node will copy the metadata from the new leader. Start it once "
+            "the leader is ready.");
   return done;
 }
 

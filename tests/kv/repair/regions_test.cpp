@@ -187,12 +187,13 @@ TEST_CASE("peers wait for a first replica whose remote fetch takes long", "[repa
 TEST_CASE("writes in flight on the link are not fetched", "[repair][regions]") {
   Regions t;
   t.start_repair();
+  const Crossings fetched(t, "load");
   t.relay_for(10s, 100ms);
   CHECK(t.at(us1).repair().status(false).differing_arcs == 0);
   CHECK(t.at(eu1).repair().status(false).differing_arcs == 0);
   // A queue builds up.
   for (Duration delay = 200ms; delay < 5s; delay += 200ms) t.relay_for(1s, delay);
-  CHECK(t.requests(eu1, TransferKind::open) == 0);
+  CHECK(fetched.count == 0);
 }
 
 TEST_CASE("regions converge under load although their dot logs were truncated",

@@ -402,10 +402,11 @@ class SkippedChecks(unittest.TestCase):
                          ["could not check the encryption of n2's files: busy",
                           "n2 cannot reload its master keys, and may not restart: no file"])
 
-    def test_a_failed_check_is_named_unless_its_route_is_unknown_or_forbidden(self) -> None:
+    def test_a_failed_check_is_named_unless_its_route_is_forbidden(self) -> None:
         done = self.doctor(FailingRoutes)
         skipped = [each["what"] for each in json.loads(done.stdout) if "could not check" in each["what"]]
-        self.assertEqual((done.returncode, skipped), (0, ["could not check indexes: 500 from the mock"]))
+        self.assertEqual((done.returncode, skipped), (0, ["could not check indexes: 500 from the mock",
+                                                          "could not check encryption: 404 from the mock"]))
 
 
 if __name__ == "__main__":

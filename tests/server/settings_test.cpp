@@ -85,7 +85,7 @@ TEST_CASE("the sample file is a configuration, also with every setting switched 
     if (line.starts_with('#') && !line.starts_with("# ") && !line.ends_with(" = []") && ++lines > 0)
       text += line.substr(1) + "\n";
   }
-  CHECK(lines + 8 == settings().size());
+  CHECK(lines + 9 == settings().size());
   const Result<Config> config = parse_config(text, "sample");
   CHECK((config ? "" : config.error().message) == std::string());
 }

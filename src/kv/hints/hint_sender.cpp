@@ -1,6 +1,5 @@
 #include "kv/hints/hint_sender.hpp"
 
-#include "kv/flow/in_pieces.hpp"
 #include "kv/hints/fallback_choice.hpp"
 #include "kv/model/placed.hpp"
 #include "kv/transfer/transfer_receiver.hpp"
@@ -40,14 +39,6 @@ constexpr Duration pass_on_timeout = 2s;
 constexpr std::size_t pass_on_attempts = 3;
 
 std::size_t size_of(const HintRow& row) { return row.key.size() + row.value.size(); }
-
-/// A large row waits for the target's governor behind those of other holders. This allows for ten
-/// of them at the lowest rate.
-Duration delivery_timeout(const std::vector<HintRow>& rows) {
-  std::size_t largest = 0;
-  for (const HintRow& row : rows) largest = std::max(largest, size_of(row));
-  return answer_within + std::chrono::seconds(10 * largest / Pace::Limits().least);
-}
 
 /// The node had the write already.
 bool is_known(const Status& delivered) {
@@ -220,7 +211,7 @@ Task<Status> HintSender::bring_all(Round& round) {
       bytes = 0;
       // Paid behind it: what had come another way was less work, and only the answer tells.
       rounds_[round.target].moved += round.owed;
-      co_await admit_in_pieces(parts_.governor, std::exchange(round.owed, 0));
+      co_await parts_.governor.admit(std::exchange(round.owed, 0));
       // Where all stay there was nothing to wait for, and clients' requests must get in between.
       co_await sleep_until(clock, clock.now());
       if (!brought) co_return brought;
@@ -354,11 +345,10 @@ Task<void> HintSender::pass_on_row(const HintRow& row, Status& kept) {
 
 Task<Deliveries> HintSender::deliver(NodeId to, std::vector<HintRow> rows) {
   const std::size_t count = rows.size();
-  const Duration timeout = delivery_timeout(rows);
-  const Instant deadline = parts_.loop.clock().now() + timeout;
+  const Instant deadline = parts_.loop.clock().now() + answer_within;
   DeliverOrder order{parts_.metadata.view()->epoch(), std::move(rows)};
   if (to == parts_.self) co_return co_await parts_.receiver.take(std::move(order), deadline);
-  const BulkCall bulk{to, PeerLane::bulk, timeout, [this] { return closing(); }};
+  const BulkCall bulk{to, PeerLane::bulk, answer_within, [this] { return closing(); }};
   Result<Deliveries> response =
       co_await call(parts_.loop.peers(), parts_.loop.clock(), bulk, order);
   co_return status_per_row(std::move(response), count);

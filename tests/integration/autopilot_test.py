@@ -69,7 +69,7 @@ class SmallCluster(autopilot_fixture.AutopilotTest):
 
     def test_a_member_returns_with_a_key_that_was_renewed_while_its_volume_was_missing(self):
         self.found(3, arcs=64)
-        self.until(lambda: "n3 (node 3) uses the TLS key" in self.servers[1].log.read_text())
+        self.until(lambda: b"n3 (node 3) uses the TLS key" in self.first.ask("GET", "/v1/cluster").body)
         self.settles()
         self.assertEqual(self.first.put("one", "copy", query="?w=1").status, 201)
         self.clients.keys["/v1/kv/test/one"] = b"copy"

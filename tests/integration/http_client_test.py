@@ -224,7 +224,8 @@ class HttpClientTest(unittest.TestCase):
             with self.subTest(command):
                 server.requests.clear()
                 info["feature_level"] = 7
-                self.assertIn("at feature level 7", self.ouro(1, *command, "--node", server.address, stdin=RECORD))
+                code = 1 if command[0] == "import" else 2
+                self.assertIn("at feature level 7", self.ouro(code, *command, "--node", server.address, stdin=RECORD))
                 self.assertEqual({request[:2] for request in server.requests}, {("GET", "/v1/backup")})
                 info["feature_level"] = 8
                 self.ouro(7, *command, "--node", server.address, stdin=RECORD)

@@ -74,5 +74,5 @@ if __name__ == "__main__":
     if len(sys.argv) != 2:
         sys.exit(__doc__)
     program = os.path.abspath(sys.argv[1])
-    # A single node dials nobody, so any port will do.
+    # A single node connects to no peer, so any port will do.
     record(write_node, program, ["n1"], release_of(program).cluster / "stored", servers.free_ports(2))

@@ -79,6 +79,13 @@ bool has_same_members(const State& a, const State& b) {
   });
 }
 
+/// Whether the feature level has risen beyond that of a lost member.
+bool has_outdated_member(const State& state) {
+  return std::ranges::any_of(state.members, [&state](const auto& entry) {
+    return entry.second.features.max < state.feature_level;
+  });
+}
+
 bool is_raft(const Message& message) {
   return message.kind >= raft::message_kind_min && message.kind <= raft::message_kind_max;
 }
@@ -160,7 +167,15 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
   }
 
   // After an unreadable entry the state is incomplete, and the log must stay for a newer build.
-  std::string snapshot() override { return health ? encode_state(*current) : std::string(); }
+  std::string snapshot() override {
+    snapshot_has_outdated = has_outdated_member(*current);
+    return health ? encode_state(*current) : std::string();
+  }
+
+  // Release 0.8.0 rejects a snapshot with such a member, so a return to it needs a newer one.
+  bool wants_snapshot() const override {
+    return snapshot_has_outdated && !has_outdated_member(*current);
+  }
 
   Status check_snapshot(std::string_view bytes) const override {
     const Result<State> decoded = decode_state(bytes);
@@ -171,6 +186,7 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
     Result<State> state = decode_state(bytes);
     if (!state) return state.error();
     check(unpublished == nullptr);
+    snapshot_has_outdated = has_outdated_member(*state);
     publish(std::make_shared<State>(std::move(*state)));
     return {};
   }
@@ -382,6 +398,7 @@ struct ReplicatedMetadata::Impl final : raft::StateMachine {
   std::shared_ptr<const State> current;  // the control loop's
   std::shared_ptr<State> unpublished;    // `current` with later entries applied
   bool replaying = true;
+  bool snapshot_has_outdated = false;
   std::deque<std::pair<raft::Index, Result<Applied>>> outcomes;
   std::function<void()> changed;
   Status health;

@@ -202,7 +202,8 @@ Status Group::Impl::applied_all(const raft::Committed& committed) {
 
 void Group::Impl::compact() {
   const bool is_due = bytes_since_snapshot > options.log_bytes_kept ||
-                      entries_since_snapshot >= entries_kept(state_size);
+                      entries_since_snapshot >= entries_kept(state_size) ||
+                      parts.machine.wants_snapshot();
   if (!is_due || is_over()) return;
   bytes_since_snapshot = entries_since_snapshot = 0;
   std::string state = parts.machine.snapshot();

@@ -35,6 +35,8 @@ class StateMachine {
   virtual void apply(Index index, Term term, std::string_view command) = 0;
   /// The whole state; at most snapshot_size_max bytes, or the log cannot be compacted.
   virtual std::string snapshot() = 0;
+  /// Whether the last snapshot should be replaced now, however few entries have followed it.
+  virtual bool wants_snapshot() const { return false; }
   /// Whether restore() would accept it. A snapshot that fails never replaces the log.
   virtual Status check_snapshot(std::string_view snapshot) const = 0;
   /// Replaces the state. `index` is the last entry in it. An error stops the group for good.

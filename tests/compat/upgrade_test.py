@@ -3,6 +3,7 @@
 
 The current build is OURO_BINARY. The release comes from build_release.sh, which builds it on first use.
 """
+import json
 import time
 import unittest
 
@@ -12,6 +13,7 @@ import jwt_issuer
 import key_update_test
 import table_load
 from checked_load import STRICT, value_of
+from golden_cluster import golden_servers, start_golden
 from golden_regions import DefaultRegions
 from golden_transfer import Transfer
 from golden_types import update
@@ -269,6 +271,25 @@ class History(MixedHistory, unittest.TestCase):
 
 class Backups(ExchangedBackups, unittest.TestCase):
     release = PREVIOUS
+
+
+class LostMember(unittest.TestCase):
+    def test_the_release_starts_again_as_soon_as_a_lost_member_of_a_lower_level_is_removed(self) -> None:
+        nodes = first, _ = golden_servers(PREVIOUS, self.addCleanup, "lost-member")
+        start_golden(nodes)
+        servers.output_of(first.command("cluster", "leave", "n3"))
+
+        def committed() -> bool:  # a plan is void if the cluster changes before it is committed
+            plan = json.loads(servers.output_of(first.command("cluster", "plan", "--json")))
+            return first.command("cluster", "commit", "--yes", "--follow", "--plan", plan["hash"]).returncode == 0
+
+        servers.wait_until(committed, "the leave is committed")
+        servers.wait_until(lambda: all(len(node.call("GET", "/v1/cluster")["members"]) == 2 for node in nodes),
+                           "n3 is removed")
+        for node in nodes:
+            node.stop()
+        servers.start(nodes, PREVIOUS.binary)
+        self.assertEqual(first.get("kept", "filler").body, b"value")
 
 
 class StoredJwtKeys(unittest.TestCase):

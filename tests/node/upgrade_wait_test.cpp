@@ -1,8 +1,10 @@
 // A cluster below feature_level_base waits for all its members, and then raises its level.
 #include "node/bootstrap/upgrade_wait.hpp"
 #include "base/feature.hpp"
+#include "cluster/state/state_codec.hpp"
 #include "node/bootstrap/upgrade_rules.hpp"
 #include "node/storage.hpp"
+#include "raft/storage.hpp"
 #include "tests/node/sim_cluster.hpp"
 #include "tests/support/catch.hpp"
 #include "tests/support/must.hpp"
@@ -155,7 +157,20 @@ TEST_CASE("an upgrade goes on without a named member, and its nodes restart from
   CHECK(old.nodes.group(n1).first > 256);
   old.restart(n1);
   old.restart(n2);
-  CHECK(old.serve(2));
+  REQUIRE(old.serve(2));
+
+  // Release 0.8.0 cannot read a snapshot that lists n3, so its removal brings a new one at once.
+  REQUIRE(old.nodes.carry_out(n1, cluster::StageLeave{n3}, 10s));
+  REQUIRE(old.nodes.commit(n1, must(old.nodes.plan(n1, 10s)).hash, 10s));
+  REQUIRE(old.nodes.wait(120s, [&] { return !old.nodes.state(n2)->members.contains(n3); }));
+  old.nodes.scheduler().run_for(1s);
+  old.nodes.kill(n2);
+  old.nodes.offline(n2, [](engine::Db& meta) {
+    const auto stored = must(raft::Storage(meta, raft_table).load());
+    REQUIRE(stored);
+    const cluster::State state = must(cluster::decode_state(stored->snapshot.state));
+    CHECK_FALSE(state.members.contains(n3));
+  });
 }
 
 TEST_CASE("an upgrade gives up the only replica of a key only if the operator accepts that") {

@@ -3,6 +3,7 @@
 
 #include "engine/db.hpp"
 #include "raft/group.hpp"
+#include "runtime/peers.hpp"
 #include "sim/machine.hpp"
 #include "sim/nemesis.hpp"
 #include "sim/run.hpp"
@@ -85,7 +86,7 @@ class SimGroups final : public sim::Victims {
     std::unique_ptr<sim::Machine> machine;
     std::unique_ptr<Lane> commit_lane, other_lane;
     std::unique_ptr<GroupHistory> history;
-    std::unique_ptr<Handler> handler;
+    std::unique_ptr<PeerHandler> handler;
     std::unique_ptr<Group> group;
     std::unique_ptr<engine::Db> db;
   };

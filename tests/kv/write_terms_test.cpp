@@ -1,7 +1,10 @@
 #include "kv/coordinator/write_terms.hpp"
 
+#include "kv/coordinator/write_parts.hpp"
 #include "kv/model/object.hpp"
 #include "tests/support/catch.hpp"
+
+#include <algorithm>
 #include "tests/support/fixed_metadata.hpp"
 
 #include <string>
@@ -43,6 +46,24 @@ TEST_CASE("a write has its bucket's terms unless it names its own") {
   t.order.terms.pw = 0;
   t.order.terms.durability = cluster::Durability::memory;
   CHECK(t.demands({1, 0, cluster::Durability::memory, false}));
+}
+
+// While an arc moves, its coordinator may be in only one of the two lists.
+TEST_CASE("a hint on a node outside the list is a vote only for a sloppy write") {
+  for (const bool sloppy : {true, false}) {
+    Settling t;
+    t.properties.sloppy = sloppy;
+    const auto& replicas = t.placed.replicas.writes;
+    NodeId outside{1};
+    while (std::ranges::contains(replicas, outside)) outside = NodeId(to_integer(outside) + 1);
+    const Outcome<WriteDemands> demands = settle_terms(t.order, t.placed);
+    REQUIRE(demands.has_value());
+    writing::Tally tally(t.placed, *demands, outside);
+    tally.take({replicas[0], Status()});
+    for (const NodeId down : {replicas[1], replicas[2]})
+      tally.take({down, Error{ErrorCode::unreachable, "down"}, outside});
+    CHECK(tally.quorum().state() == (sloppy ? WriteState::met : WriteState::lost));
+  }
 }
 
 TEST_CASE("a write whose quorum exceeds its replicas is an invalid argument") {

@@ -58,6 +58,7 @@ Tally::Tally(const Placed& placed, const WriteDemands& demands, NodeId self)
     : quorum_(quorum_of(demands.quorums)),
       waited_for_(other_replicas(placed.replicas, self)),
       self_(self),
+      sloppy_(demands.sloppy),
       removed_(placed.view->node(self) == nullptr) {}
 
 void Tally::take(const Answer& answer) {
@@ -76,7 +77,7 @@ void Tally::take(const Answer& answer) {
   stale_ = stale_ || answer.status.error().code == ErrorCode::stale_epoch;
   // What a node keeps that is no member any more goes with it.
   const bool lasts = answer.holder && !(removed_ && *answer.holder == self_);
-  if (lasts) quorum_.acknowledge_hint(answer.node, *answer.holder);
+  if (sloppy_ && lasts) quorum_.acknowledge_hint(answer.node, *answer.holder);
   if (!answer.early) quorum_.refuse(answer.node);
 }
 

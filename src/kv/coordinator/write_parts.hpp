@@ -46,6 +46,7 @@ class Tally {
   NodeList waited_for_;
   DotSet missed_;
   NodeId self_;
+  bool sloppy_;        // hints are votes
   bool removed_;       // this node, from the cluster
   bool here_ = false;  // durable on this node
   bool stale_ = false;

@@ -62,6 +62,22 @@ TEST_CASE("background work speeds up to its limit while clients do not notice it
 }
 
 // It would begin with all that there is as soon as there is much to do.
+TEST_CASE("the rate rises as fast for large pieces as for small ones") {
+  const auto time_to_move = [](std::size_t piece) {
+    Pace pace;
+    Instant now{};
+    for (std::size_t moved = 0; moved <= 64 << 20; moved += piece) {
+      const std::uint64_t position = pace.admitted();
+      Instant turn = pace.admit(now, piece);
+      while (turn > now + 250ms) turn = pace.turn_of(now += 250ms, position);
+      now = turn;
+    }
+    return now - Instant{};
+  };
+  CHECK(time_to_move(8 << 20) < time_to_move(16 << 10) * 5 / 4);
+  CHECK(time_to_move(8 << 20) > time_to_move(16 << 10) * 3 / 4);
+}
+
 TEST_CASE("background work that needs little gets no right to more") {
   Clients clients;
   const std::uint64_t before = clients.pace.bytes_per_second();

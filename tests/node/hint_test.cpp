@@ -99,6 +99,25 @@ void keep_from_n3(Cluster& c) {
   c.wait(10s);
 }
 
+/// How long n3 takes to receive 32 MiB that it has missed, in values of `size` bytes.
+Duration time_to_deliver(std::size_t size) {
+  Cluster c(SimClusterOptions{3, 3, 1, 16, {}, no_repair()});
+  c.kill(n3);
+  const std::string value(size, 'v');
+  const auto count = static_cast<int>((std::size_t{32} << 20) / size);
+  for (int i = 0; i < count; ++i) REQUIRE(c.put(n1, key(i), value).has_value());
+  const Instant began = c.cluster.clock().now();
+  c.cluster.start(n3);
+  while (c.hints() > 0 && c.cluster.clock().now() - began < 120s) c.wait(250ms);
+  return c.cluster.clock().now() - began;
+}
+
+TEST_CASE("hints of large values are delivered about as fast as those of small ones") {
+  const Duration small = time_to_deliver(128 << 10);
+  CHECK(small < 15s);
+  CHECK(time_to_deliver(4 << 20) < small * 3 / 2);
+}
+
 TEST_CASE("others stand in for replicas that are away, and the answer says so") {
   Cluster c(5);
   const std::vector<NodeId> owners = c.owners("k");

@@ -3,6 +3,7 @@
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
+#include <chrono>
 
 namespace ouro::kv {
 
@@ -20,8 +21,15 @@ Task<void> RateLimiter::admit(std::size_t bytes) {
 
 Task<void> ForegroundGovernor::admit(std::size_t bytes) {
   pace_.set_wall(clock_.now(), clock_.wall());
+  constexpr Duration review_interval = std::chrono::milliseconds(250);
+  const std::uint64_t position = pace_.admitted();
+  Instant turn = pace_.admit(clock_.now(), bytes);
+  while (turn > clock_.now() + review_interval) {
+    co_await sleep_until(clock_, clock_.now() + review_interval);
+    turn = pace_.turn_of(clock_.now(), position);
+  }
   // Also where there is nothing to wait for: others on the loop get their turn in between.
-  co_await sleep_until(clock_, pace_.admit(clock_.now(), bytes));
+  co_await sleep_until(clock_, turn);
   current_work_class = WorkClass::background;
   if (queue_ != nullptr && !queue_->try_inline()) co_await queue_->turn();
 }

@@ -92,13 +92,27 @@ Instant Pace::admit(Instant now, std::size_t bytes) {
     window_ = Window::worked;
   free_at_ = turn + time_for(bytes, rate_);
   moved_ += bytes;
+  admitted_ += bytes;
+  return turn;
+}
+
+Instant Pace::turn_of(Instant now, std::uint64_t position) {
+  roll(now);
+  const Instant turn = std::max(now, free_at_ - time_for(admitted_ - position, rate_));
+  if (window_ == Window::listening) return std::max(turn, window_end_);
+  window_ = Window::worked;
   return turn;
 }
 
 void Pace::roll(Instant now) {
   if (now < window_end_) return;
+  const double rate_before = static_cast<double>(rate_);
   judge(now);
   rate_ = std::clamp(std::max(rate_, catch_up_rate(now)), limits_.least, limits_.most);
+  // The bytes that are not paid off yet take their time at the new rate.
+  if (free_at_ > now)
+    free_at_ = now + std::chrono::duration_cast<Duration>((free_at_ - now) * rate_before /
+                                                          static_cast<double>(rate_));
   const Duration in_round = (now.time_since_epoch() + wall_ahead_) % round_time;
   // Where nobody is served there is nothing to listen to.
   const bool listen =
@@ -147,7 +161,7 @@ void Pace::judge(Instant now) {
   const bool harmful = std::ranges::any_of(
       kinds, [](const Requests& kind) { return kind.late > 1 + kind.count / 100; });
   // A rate that was hardly used tells nothing of a greater one (as RFC 7661 has it for TCP).
-  const bool used = time_for(moved_, rate_) >= worked_ / 2;
+  const bool used = time_for(moved_, rate_) >= worked_ / 2 || free_at_ > now + window_time;
   if (harmful)
     rate_ -= rate_ / 4;
   else if (used)

@@ -50,6 +50,12 @@ class Pace {
   /// When `bytes` more may be moved: `now` or later. Counts them as moved then.
   Instant admit(Instant now, std::size_t bytes);
 
+  /// The bytes of all calls of admit() so far.
+  std::uint64_t admitted() const noexcept { return admitted_; }
+  /// The turn that admit() would give now to the call before which admitted() was `position`. A
+  /// caller that waits for long asks this often, so that the rate can rise meanwhile.
+  Instant turn_of(Instant now, std::uint64_t position);
+
   std::uint64_t bytes_per_second() const noexcept { return rate_; }
 
   /// Other limits from now on.
@@ -78,6 +84,7 @@ class Pace {
   Limits limits_;
   std::uint64_t rate_ = 0;
   Instant free_at_{};
+  std::uint64_t admitted_ = 0;
   Window window_ = Window::free;
   Instant window_begun_{}, window_end_{};
   Duration wall_ahead_{};             // of Instants, but for whole rounds

@@ -2,10 +2,12 @@
 
 #include "kv/flow/committed.hpp"
 #include "kv/flow/epochs.hpp"
+#include "kv/flow/in_pieces.hpp"
 #include "kv/model/placed.hpp"
 #include "runtime/coroutine.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <map>
 #include <optional>
 #include <utility>
@@ -17,6 +19,8 @@ namespace {
 // They are looked at and merged as one, and then comes a pause: not only this node's clients would
 // wait for a loop that is busy for long, but all who share its processor.
 constexpr std::size_t in_one_go = 32;
+// The least that merges get after their wait for the governor.
+constexpr Duration merge_time_min = std::chrono::seconds(2);
 
 bool has_all(const DotSet& seen, const Hint& hint) {
   if (hint.form == HintForm::merged) return !hint.names.empty() && seen.covers(hint.names);
@@ -58,6 +62,12 @@ Task<Deliveries> HintReceiver::take(DeliverOrder order, Instant deadline) {
                         Error{ErrorCode::timeout, "timed out storing the hint on this node"});
   Task<bool> reached = reach_epoch(parts_.metadata, clock, order.epoch, deadline);
   if (!co_await std::move(reached)) co_return deliveries;
+  const auto is_large = [](const HintRow& row) { return row.value.size() > admitted_at_once; };
+  LoopSemaphore::Permit turn;
+  if (std::ranges::any_of(order.rows, is_large)) {
+    turn = co_await large_deliveries_.acquire(clock, 1, deadline);
+    if (!turn.granted()) co_return deliveries;
+  }
 
   const auto taken = std::make_shared<Inbox<Taken>>(clock);
   Progress progress;
@@ -67,8 +77,8 @@ Task<Deliveries> HintReceiver::take(DeliverOrder order, Instant deadline) {
     std::vector<Part> parts = co_await std::move(sorting);
     if (!parts.empty()) parts_.arrivals.note(clock.now());
     for (Part& part : parts) {
-      co_await parts_.governor.admit(part.bytes);
       if (clock.now() >= deadline) break;
+      co_await admit_in_pieces(parts_.governor, part.bytes);
       parts_.nursery.spawn(take_part(std::move(part), taken));
       ++begun;
     }
@@ -76,9 +86,11 @@ Task<Deliveries> HintReceiver::take(DeliverOrder order, Instant deadline) {
     if (parts.empty()) co_await sleep_until(clock, clock.now());
     if (clock.now() >= deadline) break;
   }
+  turn.release();  // the next is charged while this one is merged and synced
+  const Instant merged_by = std::max(deadline, clock.now() + merge_time_min);
   std::vector<Taken> merged;
   for (std::size_t i = 0; i < begun; ++i) {
-    std::optional<Taken> some = co_await taken->next(deadline);
+    std::optional<Taken> some = co_await taken->next(merged_by);
     if (!some) break;
     merged.push_back(std::move(*some));
   }

@@ -9,6 +9,7 @@
 #include "kv/storage/request_archive.hpp"
 #include "runtime/inbox.hpp"
 #include "runtime/nursery.hpp"
+#include "runtime/semaphore.hpp"
 #include "runtime/world.hpp"
 
 #include <memory>
@@ -35,7 +36,8 @@ class HintReceiver {
   /// Merges the rows like any other frames, at the governor's pace: this node's clients come first,
   /// however many others want to be rid of what they keep. Each status: durably merged, or why not;
   /// exists if the node's clock has seen the write already, stale_epoch if the arc is not this
-  /// node's, corruption if the row itself is damaged. It waits for the disk even past `deadline`.
+  /// node's, corruption if the row itself is damaged. Rows that the governor was charged for are
+  /// merged and synced even past `deadline`.
   Task<Deliveries> take(DeliverOrder order, Instant deadline);
   /// Some will never come: anti-entropy leaves nothing to them for a while.
   void hear_of_dropped() { parts_.arrivals.note_dropped(parts_.loop.clock().now()); }
@@ -52,6 +54,9 @@ class HintReceiver {
   Task<void> archive(const Progress& progress, Deliveries& deliveries);
 
   Parts parts_;
+  /// Deliveries with a large row take turns. If they shared the rate, all could outlast their
+  /// senders' patience, and be sent and charged again.
+  LoopSemaphore large_deliveries_{1};
 };
 
 }  // namespace ouro::kv

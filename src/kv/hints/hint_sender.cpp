@@ -40,6 +40,14 @@ constexpr std::size_t pass_on_attempts = 3;
 
 std::size_t size_of(const HintRow& row) { return row.key.size() + row.value.size(); }
 
+/// A large row waits for the target's governor behind those of other holders. This allows for ten
+/// of them at the lowest rate.
+Duration delivery_timeout(const std::vector<HintRow>& rows) {
+  std::size_t largest = 0;
+  for (const HintRow& row : rows) largest = std::max(largest, size_of(row));
+  return answer_within + std::chrono::seconds(10 * largest / Pace::Limits().least);
+}
+
 /// The node had the write already.
 bool is_known(const Status& delivered) {
   return !delivered && delivered.error().code == ErrorCode::exists;
@@ -345,10 +353,11 @@ Task<void> HintSender::pass_on_row(const HintRow& row, Status& kept) {
 
 Task<Deliveries> HintSender::deliver(NodeId to, std::vector<HintRow> rows) {
   const std::size_t count = rows.size();
-  const Instant deadline = parts_.loop.clock().now() + answer_within;
+  const Duration timeout = delivery_timeout(rows);
+  const Instant deadline = parts_.loop.clock().now() + timeout;
   DeliverOrder order{parts_.metadata.view()->epoch(), std::move(rows)};
   if (to == parts_.self) co_return co_await parts_.receiver.take(std::move(order), deadline);
-  const BulkCall bulk{to, PeerLane::bulk, answer_within, [this] { return closing(); }};
+  const BulkCall bulk{to, PeerLane::bulk, timeout, [this] { return closing(); }};
   Result<Deliveries> response =
       co_await call(parts_.loop.peers(), parts_.loop.clock(), bulk, order);
   co_return status_per_row(std::move(response), count);

@@ -107,15 +107,14 @@ class UpdateRun {
     return {};
   }
 
-  /// Returns the paths written. Indexes beyond the end of a list append, in their order.
+  /// Returns the paths as given. Indexes beyond the end of a list append, in their order.
   Projection write() {
     std::ranges::sort(writes_, {}, &Write::path);
     Projection written;
     ByParent<Item> added;
     for (auto& [path, value] : writes_) {
-      if (auto* const index = std::get_if<std::uint32_t>(&path.back())) {
+      if (const auto* const index = std::get_if<std::uint32_t>(&path.back())) {
         std::vector<Value>& list = resolve_parent(item_, path)->elements;
-        *index = std::min(*index, static_cast<std::uint32_t>(list.size()));
         (*index < list.size() ? list[*index] : list.emplace_back()) = std::move(value);
       } else if (Value* const old = find(map_around(path), std::get<std::string>(path.back()))) {
         *old = std::move(value);

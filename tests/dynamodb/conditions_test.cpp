@@ -52,6 +52,8 @@ TEST_CASE("comparisons and functions follow the types of their operands") {
                   {"attribute_exists(ns[0])", "", "false"},
                   {"attribute_not_exists(l[3].k)", "", "true"},
                   {"attribute_type(ns, :0)", "\"NS\"", "true"},
+                  {"attribute_type(:0, :1)", "1,\"N\"", "true"},
+                  {"attribute_type(:0, :1)", "1,\"S\"", "false"},
                   {"begins_with(s, :0)", "\"hé\"", "true"},
                   {"begins_with(b, :0)", R"("\u0000")", "false"},
                   {"contains(b, :0)", R"({"$B":"AQI="})", "true"},
@@ -89,6 +91,7 @@ TEST_CASE("invalid conditions are rejected with their reason") {
                   {"begins_with(s, :0)", "1", "operand type: N"},
                   {"n < :0", "true", "operand type: BOOL"},
                   {"attribute_type(n, :0)", "\"X\"", "type name"},
+                  {"attribute_type(:0, :1)", "1,2", "operand type: N"},
                   {"n BETWEEN :0 AND :1", "10,9", "greater than or equal"},
                   {"n BETWEEN :0 AND :1", "1,\"a\"", "same data type"}});
 }

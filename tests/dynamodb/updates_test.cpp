@@ -84,11 +84,11 @@ TEST_CASE("a small update can fill an item to its size limit, but not beyond") {
   CHECK(!fits(item_size_max - 2));
 }
 
-TEST_CASE("an update reports what it wrote, wherever the elements end up") {
+TEST_CASE("an update reports what it wrote at its paths, and nothing beyond the end of a list") {
   Item written;
   CHECK(updated(R"({"l":[0,1,2],"n":1})", "SET l[9] = :0, l[1] = :1 REMOVE l[0], n", "7,8",
                 &written) == R"({"l":[8,2,7]})");
-  CHECK(to_stored(written) == R"({"l":[8,7]})");
+  CHECK(to_stored(written) == R"({"l":[8]})");
 }
 
 TEST_CASE("list indexes refer to the old list, in whatever order the actions are") {

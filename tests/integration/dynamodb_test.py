@@ -218,6 +218,19 @@ class Api(DynamoDBTest):
         for start in ({"id": "a"}, {"id": "b", "n": 0}, {"id": "a", "n": -100}, {"id": "a", "n": 0, "x": 0}):
             self.assert_error(INVALID, table.query, ExclusiveStartKey=start, **query)
 
+    def test_a_full_page_offers_another_only_if_a_further_key_is_possible(self):
+        single, ranged = self.table({"id": "S"}), self.table({"id": "S", "n": "N"}, suffix="-ranged")
+        single.put_item(Item={"id": "a"})
+        fill(ranged, ({"id": "a", "n": n} for n in range(5)))
+        self.assertNotIn("LastEvaluatedKey", single.query(
+            KeyConditionExpression="id = :id", ExpressionAttributeValues={":id": "a"}, Limit=1))
+        for test, limit, forward, has_more in (("=", 1, True, False), ("<=", 3, True, False), ("<=", 2, True, True),
+                                               ("<", 2, True, True), (">=", 3, False, False), (">=", 3, True, True)):
+            with self.subTest(test=test, limit=limit, forward=forward):
+                page = ranged.query(KeyConditionExpression=f"id = :id AND n {test} :n", Limit=limit,
+                                    ExpressionAttributeValues={":id": "a", ":n": 2}, ScanIndexForward=forward)
+                self.assertEqual((page["Count"], "LastEvaluatedKey" in page), (limit, has_more))
+
     def test_segments_divide_a_table_and_an_index(self):
         table = self.table(index_keys={"g": "N"}, GlobalSecondaryIndexes=[index("by_g", "g")])
         written = [{"id": str(n), "g": n % 20} for n in range(60)]

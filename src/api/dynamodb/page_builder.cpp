@@ -15,6 +15,16 @@ namespace {
 constexpr std::size_t first_read_items = 256;
 constexpr std::size_t read_items_max = 1000;
 
+/// Whether a Query admits no key after this one. In an index, several items can share a key.
+bool is_last_possible(const PageRequest& request, const PagePlan& plan, const dynamodb::Item& key) {
+  if (plan.index != nullptr || !request.expressions.key_condition) return false;
+  if (plan.table->key.sort().empty()) return true;
+  const dynamodb::Result<std::string> position =
+      dynamodb::encode_key(plan.table->name, plan.table->key, key);
+  if (!position) return false;
+  return request.reverse ? *position == plan.span.start : *position + '\0' == plan.span.end;
+}
+
 }  // namespace
 
 PageBuilder::PageBuilder(const PageRequest& request, const PagePlan& plan)
@@ -48,8 +58,12 @@ bool PageBuilder::add(std::string_view stored, std::size_t whole_size) {
 }
 
 bool PageBuilder::end_after(std::string_view stored) {
-  if (const auto last = dynamodb::from_stored(stored)) last_key_ = position_key(plan_, *last);
-  return full();
+  const std::optional<dynamodb::Item> last = dynamodb::from_stored(stored);
+  if (!last) return false;
+  full_ = true;
+  dynamodb::Item key = position_key(plan_, *last);
+  if (!is_last_possible(request_, plan_, key)) last_key_ = std::move(key);
+  return true;
 }
 
 std::optional<std::size_t> PageBuilder::examine(std::string_view stored) {

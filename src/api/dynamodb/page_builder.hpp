@@ -20,7 +20,7 @@ class PageBuilder {
  public:
   PageBuilder(const PageRequest& request, const PagePlan& plan);
 
-  bool full() const { return last_key_.has_value(); }
+  bool full() const { return full_; }
   std::size_t examined() const { return examined_; }
   /// How many items to read next, judging by the sizes so far. The page must not be full.
   std::size_t wanted() const;
@@ -46,7 +46,8 @@ class PageBuilder {
   std::size_t matched_ = 0;
   std::size_t size_ = 0;
   std::size_t stored_size_ = 0;
-  std::optional<dynamodb::Item> last_key_;
+  bool full_ = false;
+  std::optional<dynamodb::Item> last_key_;  // absent if no item can follow
 };
 
 }  // namespace ouro::api::ddb

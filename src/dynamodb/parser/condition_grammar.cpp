@@ -9,6 +9,7 @@
 #include <fmt/core.h>
 
 #include <optional>
+#include <span>
 #include <utility>
 
 namespace ouro::dynamodb {
@@ -161,8 +162,10 @@ class ConditionParser {
   void check_operands(Op op, const std::vector<Operand>& operands) {
     const Operand& first = operands.front();
     const bool is_path = !first.path.empty() && !first.size;
-    if (op >= Op::exists && op <= Op::has_type && !is_path) in_.reject_non_path(name(op));
-    for (const Operand& operand : operands) {
+    const bool tests_constant = op == Op::has_type && first.path.empty() && !first.size;
+    if (op >= Op::exists && op <= Op::has_type && !is_path && !tests_constant)
+      in_.reject_non_path(name(op));
+    for (const Operand& operand : std::span(operands).subspan(tests_constant ? 1 : 0)) {
       const std::optional<Type> type = known_type(operand);
       if (type && !takes_constant(op, *type)) in_.reject_type(name(op), *type);
       if (is_path && &operand != &first && !operand.size && operand.path == first.path)

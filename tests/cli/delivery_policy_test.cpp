@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <set>
+#include <span>
 
 namespace delivery_policy_test {
 
@@ -67,12 +68,13 @@ struct Shard {
     for (const auto& each : policy->pending().subspan(attempt.request.first, attempt.request.count))
       numbers.push_back(each.at("n"));
     const HandlerFailure failure = handler(numbers, now);
-    attempt.outcome = {failure == none ? numbers.size() : 0, "", failure};
+    std::size_t handled = failure == none ? numbers.size() : 0;
+    while (failure == named && handler({numbers.at(handled)}, now) == none) ++handled;
+    attempt.outcome = {handled, "", failure};
     attempt.ended = DeliveryTime(now += 5ms);
     health.note(attempt.outcome, sent, attempt.ended);
     const DeliveryPolicy::Verdict verdict = policy->record(attempt);
-    if (failure == none || verdict.dead_letter)
-      passed.insert(passed.end(), numbers.begin(), numbers.end());
+    passed.append_range(std::span(numbers).first(verdict.dead_letter ? numbers.size() : handled));
     if (!verdict.dead_letter) {
       now += verdict.pause;
       return;
@@ -121,6 +123,16 @@ TEST_CASE("a trigger passes one bad record of a backlog within 15 seconds") {
       CHECK(shard.run_until(15s));
       CHECK(shard.letters == std::set{bad});
     }
+}
+
+TEST_CASE("a trigger sends a named record alone, without searching for it") {
+  for (const int bad : {0, 10}) {
+    Shard shard{cycle("abcdefg", 100), fails_at(bad, named), 0};
+    REQUIRE(shard.run_until(15s));
+    CHECK(shard.letters == std::set{bad});
+    REQUIRE(shard.requests.size() == 3);
+    CHECK(shard.requests[1] == Numbers{bad});
+  }
 }
 
 TEST_CASE("a trigger without retries halves a batch, and sends nothing past a bad record") {

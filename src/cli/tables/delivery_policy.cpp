@@ -50,6 +50,10 @@ DeliveryPolicy::Verdict DeliveryPolicy::record(const Attempt& attempt) {
   if (const std::size_t handled = attempt.outcome.handled; handled > 0) {
     if (handled == batch_ && batch_ < batch_max_) ++batch_;
     remove(attempt.request.first, handled);
+    if (attempt.outcome.failure == HandlerFailure::named) {
+      suspect_oldest();
+      failures_.last = HandlerFailure::named;
+    }
     return {};
   }
   if (note_failure(attempt)) {
@@ -100,10 +104,8 @@ bool DeliveryPolicy::note_failure(const Attempt& attempt) {
   }
   const std::size_t count = attempt.request.count;
   const bool counted = retries_ && count == 1 && counts(failure, attempt.health, attempt.ended);
-  if (count == 1 && (counted || !failures_.suspect)) {
-    failures_.suspect = true;
-    failures_.inconclusive = 1;
-    failures_.repeats = 0;
+  if ((count == 1 || failure == HandlerFailure::named) && (counted || !failures_.suspect)) {
+    suspect_oldest();
   } else if (count > 1 && failures_.last != HandlerFailure::none) {
     batch_ = count / 2;
     failures_.repeats = 0;
@@ -115,6 +117,12 @@ bool DeliveryPolicy::note_failure(const Attempt& attempt) {
   else if (!failures_.rejected_since)
     failures_.rejected_since = attempt.ended;
   return counted;
+}
+
+void DeliveryPolicy::suspect_oldest() {
+  failures_.suspect = true;
+  failures_.inconclusive = 1;
+  failures_.repeats = 0;
 }
 
 void DeliveryPolicy::remove(std::size_t first, std::size_t count) {

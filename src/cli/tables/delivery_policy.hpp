@@ -30,8 +30,8 @@ struct HandlerHealth {
 /// Holds the undelivered records of one shard. One thread at a time.
 ///
 /// The batch size follows additive increase and multiplicative decrease. Once the oldest record has
-/// failed on its own, it is a suspect. Between its retries, a probe gets the evidence: the oldest
-/// record of another key, so that the records of each key stay in order.
+/// failed on its own, or was named by the handler, it is a suspect. Between its retries, a probe
+/// gets the evidence: the oldest record of another key, so that those of each key stay in order.
 class DeliveryPolicy {
  public:
   /// It asks for no further page in search of a probe once it holds so much.
@@ -99,6 +99,7 @@ class DeliveryPolicy {
   bool counts(HandlerFailure failure, const HandlerHealth& health, DeliveryTime now) const;
   /// Returns whether it counts.
   bool note_failure(const Attempt& attempt);
+  void suspect_oldest();
   void remove(std::size_t first, std::size_t count);
 
   const std::size_t batch_max_;

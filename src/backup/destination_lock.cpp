@@ -98,30 +98,40 @@ Status DestinationLock::write_object() {
   return written;
 }
 
+Status DestinationLock::renew_with_retries(const std::function<Status()>& write) {
+  return with_retries(environment_, [&] {
+    renewed_ = environment_.elapsed();
+    return write();
+  });
+}
+
+// Each request is retried by itself: a server may allow only one write a second to a name.
 Status DestinationLock::create_object(bool& conditions_work) {
-  const Status created = store_.put_if_absent(name_, lock_content);
+  const auto create = [this] { return store_.put_if_absent(name_, lock_content); };
+  const Status created = renew_with_retries(create);
+  Status probed = created;
   if (created) {
-    Status repeated = store_.put_if_absent(name_, lock_content);
-    if (!repeated && is_transient(repeated.error())) return repeated;
-    if (!repeated && repeated.error().code == ErrorCode::exists) return {};
-    conditions_work = false;
-    return write_object();
+    probed = with_retries(environment_, create);
+    if (!probed && probed.error().code == ErrorCode::exists) return {};
+    if (probed) conditions_work = false;
+  } else if (created.error().code == ErrorCode::exists) {
+    // The name is rightly taken if an earlier attempt has created the object.
+    const Result<std::string> stored =
+        with_retries(environment_, [this] { return store_.get(name_); });
+    probed = stored ? Status() : stored.error();
   }
-  // The name is rightly taken if an earlier attempt has created the object.
-  const Result<std::string> stored =
-      created.error().code == ErrorCode::exists ? store_.get(name_) : created.error();
-  if (!stored && is_transient(stored.error())) return stored.error();
-  if (!stored) conditions_work = false;
-  return write_object();  // which fails too, unless the condition was the cause
+  if (!probed && (is_transient(probed.error()) || environment_.interrupted())) return probed;
+  if (!probed) conditions_work = false;
+  // This fails too, unless the condition was the cause.
+  return renew_with_retries([this] { return write_object(); });
 }
 
 Result<std::vector<StoredObject>> DestinationLock::try_acquire(bool* conditions_work) {
   const std::lock_guard guard(writing_);
   if (name_.empty()) name_ = fmt::format("{}{:06x}", stem_, ++attempts_ & 0xff'ffffU);
-  const Status written = with_retries(environment_, [&] {
-    renewed_ = environment_.elapsed();
-    return conditions_work != nullptr ? create_object(*conditions_work) : write_object();
-  });
+  const Status written = conditions_work != nullptr
+                             ? create_object(*conditions_work)
+                             : renew_with_retries([this] { return write_object(); });
   if (!written) return written.error();
   Result<std::vector<StoredObject>> locks = list_all(store_, environment_, "locks/");
   if (locks) {

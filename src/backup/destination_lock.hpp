@@ -7,6 +7,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -66,10 +67,12 @@ class DestinationLock {
   /// Returns the live rivals, and holds the lock if there are none.
   Result<std::vector<StoredObject>> try_acquire(bool* conditions_work);
   Status check_age();
-  /// The caller of these three holds writing_.
+  /// The caller of these four holds writing_.
   Status read_object();
   Status write_object();
-  /// One attempt to write the object. Clears the flag if a conditional write shows a lasting fault.
+  /// Counts the lock's age from the last attempt of `write`.
+  Status renew_with_retries(const std::function<Status()>& write);
+  /// Writes the object. Clears the flag if a conditional write shows a lasting fault.
   Status create_object(bool& conditions_work);
 
   ObjectStore& store_;

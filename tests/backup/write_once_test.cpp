@@ -56,6 +56,24 @@ TEST_CASE("a transient error at any step of the probe does not change its result
   }
 }
 
+TEST_CASE("the probe passes a store that allows one write a second to a name") {
+  using enum MemoryStore::Conditions;
+  const MemoryStore::Conditions conditions = GENERATE(enforced, ignored);
+  BackupWorld world;
+  world.store.conditions = conditions;
+  std::map<std::string, Duration> allowed_at;
+  world.environment.fault = [&](const std::string& step) -> Status {
+    if (!step.starts_with("put ")) return {};
+    const Duration now = world.environment.elapsed();
+    if (now < allowed_at[step]) return Error{ErrorCode::busy, "slow down"};
+    allowed_at[step] = now + std::chrono::seconds(1);
+    return {};
+  };
+  Repository repository = world.repository();
+  REQUIRE(repository.lock_for_writing().has_value());
+  CHECK(world.environment.notices.empty() == (conditions == enforced));
+}
+
 TEST_CASE("a store that keeps failing, or rejects all writes, causes no fallback") {
   const ErrorCode code = GENERATE(ErrorCode::busy, ErrorCode::denied);
   BackupWorld world;

@@ -30,6 +30,21 @@ tests:
               fix: Run ouro doctor, which names the nodes that are down or behind
       - {eval_time: 28m, alertname: OuroArcsDegraded}
 
+  - name: epochs that rise between scrapes do not alert, but a node that stays behind does
+    interval: 30s
+    input_series:
+      - {series: 'ouro_ring_epoch{job="ouro",instance="n1"}', values: "10+10x30"}
+      - {series: 'ouro_ring_epoch{job="ouro",instance="n2"}', values: "3+10x19 193x10"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: OuroEpochsDiffer}
+      - eval_time: 13m
+        alertname: OuroEpochsDiffer
+        exp_alerts:
+          - exp_labels: {severity: warning, job: ouro}
+            exp_annotations:
+              summary: "A node is more than a minute behind on the cluster's metadata"
+              fix: Run ouro cluster status to find the nodes that are down or behind
+
   - name: clock skew names the skewed node, not its observers
     interval: 1m
     input_series:

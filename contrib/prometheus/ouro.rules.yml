@@ -26,11 +26,12 @@ groups:
           summary: "Some arcs (partitions) or shards have not been fully replicated for 15 minutes; another failure may make them unavailable"
           fix: "Run ouro doctor, which names the nodes that are down or behind"
       - alert: OuroEpochsDiffer
-        expr: max by (job) (ouro_ring_epoch) - min by (job) (ouro_ring_epoch) > 0
+        # Targets are scraped at different moments, and the epoch rises quickly during a topology change.
+        expr: min by (job) (ouro_ring_epoch) < max by (job) (ouro_ring_epoch offset 1m)
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Nodes have been at different metadata epochs for a minute"
+          summary: "A node is more than a minute behind on the cluster's metadata"
           fix: "Run ouro cluster status to find the nodes that are down or behind"
       - alert: OuroRegionLag
         # The label region names the source of the writes that the instance lacks. Prometheus renames it to

@@ -215,7 +215,7 @@ TEST_CASE("a transaction whose shard is silent fails definitely and frees its ke
   bucket.delays = requests_to<PrepareCall>(2);
   const Awaited txn = bucket.start(txn_of({add_op(a, 1), add_op(b, 1), add_op(c, 1)}));
   bucket.advance(5s);
-  CHECK(state_of(txn) == "no_leader");
+  CHECK(state_of(txn) == "timeout");
   CHECK(bucket.read(b) == "absent");
   bucket.delays = nullptr;
   bucket.advance(2s);

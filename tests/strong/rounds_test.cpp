@@ -137,14 +137,17 @@ TEST_CASE("a request that runs out of time says so", "[rounds]") {
   Wide bucket(4);
   bucket.delays = [](const FakeBucket::Sent& sent) { return sent.shard == 2; };
   Awaited request;
+  std::string code = "timeout";
   SECTION("a write") { request = bucket.start(bucket.on_all()); }
   SECTION("a read") { request = bucket.start(bucket.on_all(false)); }
   SECTION("a cut, which pauses no writer meanwhile") {
+    code = "no_leader";
     request = bucket.cut();
     CHECK(state_of(bucket.start(txn_of({put_op(bucket.key_in(0), "v")}))) == "ok");
   }
   bucket.advance(5s);
-  CHECK(state_of(request) == "no_leader");
+  CHECK(state_of(request) == code);
+  CHECK_FALSE(got<Failure>(request).indeterminate);
   CHECK(got<Failure>(request).detail.starts_with("the timeout expired before shard 2"));
 }
 

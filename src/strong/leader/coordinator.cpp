@@ -435,10 +435,11 @@ Gathering::Response gathered_from(const ShardPlan& shard, ShardResponse response
   auto* const read = std::get_if<ShardRead>(&response);
   if (read != nullptr && read->keys.size() == shard.reads.keys.size()) return std::move(*read);
   if (std::holds_alternative<Verdict>(response)) return Gathering::Refusal();
-  Failure failure = participant_failure(shard.shard, std::move(response));
-  if (failure.code == FailureCode::no_leader && left < timeout_slack)
-    failure.detail = shard_timed_out(shard.shard).detail;
-  return failure;
+  const auto* const given = std::get_if<Failure>(&response);
+  // The request has reached a leader, which may merely be slow.
+  if (given != nullptr && given->indeterminate && left < timeout_slack)
+    return Failure{FailureCode::timeout, shard_timed_out(shard.shard).detail};
+  return participant_failure(shard.shard, std::move(response));
 }
 
 }  // namespace ouro::strong

@@ -410,12 +410,13 @@ class TxnRun {
   void store(const Operation& operation, SharedBytes value, Slot& slot) const {
     check(reads_[slot.part].revision > slot.before->etag);  // the ETags of a key rise
     const bool creates = slot.row.etag == 0, replaces = operation.kind == Operation::Kind::put;
-    if (creates || replaces) {
-      slot.row.content_type = operation.content_type;
+    if (creates || replaces) slot.row.content_type = operation.content_type;
+    const bool new_lifetime = creates || (replaces && !operation.keep_ttl);
+    if (new_lifetime || operation.lease) {
       slot.row.lease = operation.lease.value_or(0);
       slot.attaches = operation.lease.has_value();
     }
-    if (creates || operation.renew || (replaces && !operation.keep_ttl)) {
+    if (new_lifetime || operation.renew) {
       slot.row.expires = 0;
       slot.ttl_ms = 1000 * operation.ttl_seconds.value_or(environment_.default_ttl_seconds);
     }

@@ -58,6 +58,10 @@ Task<Result<SharedBytes>> ShardRouter::call(ShardAddress to, SharedBytes request
     co_return Error{ErrorCode::invalid_argument, "the request to a shard is too large"};
   const ShardEndpoint::Parts& parts = endpoint_.parts();
   Clock& clock = parts.loop.clock();
+  if (clock.now() >= deadline)  // which says nothing about the shard
+    co_return Error{ErrorCode::busy,
+                    "the timeout expired while the request waited for its turn, and nothing was "
+                    "done: send fewer requests at once, or allow a longer timeout"};
   const ShardCall message{{to.first_era, to.shard}, std::move(request)};
   std::vector<NodeId> tried;
   NodeId hint = raft::no_node;

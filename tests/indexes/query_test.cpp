@@ -116,6 +116,23 @@ struct Nodes {
   SimTransport transport{cluster};
 };
 
+TEST_CASE("a query without an index sees every sibling, and counts every value", "[query]") {
+  Nodes t;
+  const json absent =
+      t.ok("POST", "/v1/batch", R"({"ops":[{"op":"get","bucket":"b","key":"order"}]})");
+  for (const char* const value : {R"({"state":"disputed"})", R"({"state":"paid"})"}) {
+    consistency::RestRequest put("PUT", "/v1/kv/b/order", value);
+    put.fields = {{"Ouro-Context", absent.at("results").at(0).at("context")}};
+    REQUIRE(t.send(put).status / 100 == 2);
+  }
+  t.ok("PUT", "/v1/kv/b/text", "not JSON");
+  CHECK(t.keys("b", R"({"where":{"state":"disputed"}})") == Keys{"order"});
+  CHECK(t.ok("POST", "/v1/query/b", R"({"count":true})").at("count") == 2);
+  CHECK(
+      t.ok("POST", "/v1/query/b", R"({"count":true,"where":{"a":{"exists":false}}})").at("count") ==
+      1);
+}
+
 TEST_CASE("a query lists, projects and counts its matches", "[query]") {
   Nodes t;
   t.ok("PUT", "/v1/kv/b/o1", R"({"customer":"ann","at":"2026-01","total":1.50})");

@@ -401,5 +401,28 @@ TEST_CASE("a write that keeps the TTL does nothing without a majority to read fr
   CHECK(t.converged() == Values{"old"});
 }
 
+TEST_CASE("a sloppy write keeps the TTL without a majority if it finds all that its client read",
+          "[keep]") {
+  Replicas t;
+  kv::WriteOrder old = expiring(put_of("old"), 600);
+  old.w = 3;
+  const kv::Written seen = succeeded(t.write(n1, old));
+  const WallTime expires = t.expiry(n1, seen);
+  t.cluster.network().isolate(n1);
+  t.cluster.scheduler().run_for(5s);
+  const auto update_at_n1 = [&](const std::string& context) {
+    kv::Put put{{"b", "k"}, SharedBytes(std::string("new")), "text/plain", context, 1, {}};
+    put.terms.keep_ttl = true;
+    return sim::run(t.cluster.scheduler(), sim::outside, t.cluster.put(n1, put, 3s), 10s)
+        .value()
+        .value();
+  };
+  const kv::Written unseen = succeeded(t.write(n2, expiring(put_of("later"), 900)));
+  const kv::Outcome<kv::Written> refused = update_at_n1(unseen.context);
+  REQUIRE(refused.has_error());
+  CHECK_FALSE(refused.error().indeterminate);
+  CHECK(t.expiry(n1, succeeded(update_at_n1(seen.context))) == expires);
+}
+
 }  // namespace
 }  // namespace ouro::node::write_order_test

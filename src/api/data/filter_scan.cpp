@@ -17,10 +17,12 @@ Result<std::size_t> add_matches(std::vector<kv::Listed>& keys, const kv::QueryBo
                                 std::size_t limit, kv::QueryPage& page, std::size_t& bytes) {
   std::size_t examined = 0;
   JsonTree document;
+  const bool takes_any = kv::counts_every_value(query, query.where);
   for (; examined < keys.size() && page.items.size() < limit && bytes < kv::query_page_bytes_max;
        ++examined) {
     kv::Listed& listed = keys[examined];
-    if (!document.parse_object(listed.newest.value.view()) || !query.where.matches(document))
+    if (!kv::parse_candidate(document, listed.newest.value.view(), takes_any) ||
+        !query.where.matches(document))
       continue;
     if (query.aggregation) {
       const Result<QueryTotals> totals = query.aggregation->of(document);
@@ -34,6 +36,24 @@ Result<std::size_t> add_matches(std::vector<kv::Listed>& keys, const kv::QueryBo
   }
   page.examined += examined;
   return examined;
+}
+
+/// A listing has only the newest sibling of a key. Replaces it by the newest that matches.
+Task<std::optional<Problem>> choose_siblings(std::vector<kv::Listed>& keys, const kv::List& list,
+                                             const kv::Filter& filter, const Services& services) {
+  JsonTree document;
+  for (kv::Listed& listed : keys) {
+    if (listed.siblings < 2) continue;
+    kv::Get get{{list.bucket, listed.key}, list.r, list.deadline, {}, list.scope};
+    if (list.pr > 0) get.pr = list.pr;
+    kv::Outcome<kv::Found> found = co_await services.coordinator.get(std::move(get));
+    if (!found) co_return problem_of(found.error());
+    const auto match = std::ranges::find_if(found->values, [&](const kv::FoundValue& each) {
+      return document.parse_object(each.value.view()) && filter.matches(document);
+    });
+    if (match != found->values.end()) listed.newest = std::move(*match);
+  }
+  co_return std::nullopt;
 }
 
 }  // namespace
@@ -63,6 +83,8 @@ Task<Checked<kv::QueryPage>> filter_scan(ValueScan scan, kv::List list, const kv
     list.cursor = cursor->scan;
     Checked<kv::Listing> keys = co_await scan.read(list);
     if (!keys) co_return keys.error();
+    if (auto problem = co_await choose_siblings(keys->items, list, query.where, services))
+      co_return *std::move(problem);
     std::size_t read = 0;
     for (const kv::Listed& listed : keys->items) read += listed.newest.value.size();
     if (scan.memory != nullptr) scan.memory->hold(std::max(read, bytes));

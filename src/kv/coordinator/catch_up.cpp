@@ -74,7 +74,7 @@ class LookupRound {
                            (!order.global || !with_.reader.rebuilding().is_regional(placed.arc));
       // What only those have that are away cannot be learnt now; two attempts are then shown as
       // one.
-      if (lookup == Lookup::reachable)
+      if (!needs_majority(lookup))
         list.enough = std::min(list.enough, responded(list) + pending(list));
       lists_.push_back(list);
     }
@@ -152,10 +152,11 @@ Task<Outcome<CaughtUp>> merge_others(Collaborators with, Placed placed, WriteDem
   policy.until = now + std::max(grace, now - began);
   policy.done = [&] {
     const auto is_replica = [&](const auto& sent) { return placed.replicas.contains(sent.node); };
-    return lookup != Lookup::all && std::ranges::all_of(round.fan_out.pending(), is_replica);
+    return !waits_for_all(lookup) && std::ranges::all_of(round.fan_out.pending(), is_replica);
   };
   co_await round.fan_out.wait(policy);
   CaughtUp caught_up{{}, round.has_majorities(), nullptr};
+  if (lookup == Lookup::covering) caught_up.contexts = filled_context(here->object, here->seen);
   for (auto& [node, request, answer] : round.fan_out.take()) {
     if (!answer) continue;
     // Even with equal digests: it may know of a delete that other replicas lack.

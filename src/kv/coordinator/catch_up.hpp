@@ -9,7 +9,7 @@
 namespace ouro::kv {
 
 struct CaughtUp {
-  DotSet contexts;        ///< Of the responses.
+  DotSet contexts;        ///< Of the responses, and with Lookup::covering of this replica.
   bool majority = false;  ///< Whether a majority of the replicas responded.
   std::shared_ptr<const ArchivedRequest> archived{};  ///< FetchAnswer::archived of any response.
 };
@@ -18,8 +18,8 @@ struct CaughtUp {
 enum class FirstFetch : std::uint8_t { digest, object };
 
 /// Merges into this node's replica what others hold of the key, until a majority of the replicas,
-/// this one among them, have told; with Lookup::reachable fewer if no more can be reached. With
-/// Lookup::all the others get as long again as that took, and at least 100 ms. Where some cannot be
+/// this one among them, have told; fewer if no more can be reached and it needs no majority. With
+/// waits_for_all() the others get as long again as that took, at least 100 ms. Where some cannot be
 /// reached, those that stand in for them are asked as well. Equal digests cost no data. Returns
 /// the contexts of the responses. It returns by `deadline`. With regions, all this applies to
 /// each list of the write's scope.

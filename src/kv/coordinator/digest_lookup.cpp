@@ -27,7 +27,7 @@ DigestLookup::DigestLookup(HintCollaborators with, Handler on_verdict)
 /// more: all replicas, several regions, or the nodes that stand in for an absent replica.
 std::optional<NodeList> DigestLookup::peers_to_ask(const PendingWrite& write) const {
   const auto lists = write.demands.quorums.current();
-  if (write.lookup == Lookup::all || lists.size() > 1 || lists.front().spans_regions)
+  if (waits_for_all(write.lookup) || lists.size() > 1 || lists.front().spans_regions)
     return std::nullopt;
   const std::span<const NodeId> replicas = lists.front().replicas;
   const cluster::View& view = *write.placed.view;

@@ -350,6 +350,7 @@ void WritePipeline::plan(const WritePtr& write, bool first) {
   write->demands = *demands;
   write->lookup = write->repeats ? Lookup::none : lookup_of(order, placed, *demands);
   if (write->lookup == Lookup::reachable && is_delayed(*write)) write->lookup = Lookup::majority;
+  if (write->lookup == Lookup::covering && is_delayed(*write)) write->lookup = Lookup::all;
   Outcome<NodeList> nodes = candidates(*write);
   if (demands->mark != MarkNeed::none && awaits_mark(write, nodes.has_value())) return;
   if (!nodes) return write->finish(nodes.error());
@@ -557,9 +558,12 @@ Task<void> WritePipeline::prepare(WritePtr write, Lookup lookup, FirstFetch firs
     write->enter(writing::Phase::waiting, with_.loop.clock().now() + bundled_prepare_timeout);
   const Placed placed = write->placed;
   const Instant deadline = write->deadline;
-  if (const Outcome<LocalWrite> valid = writing::local_write(write->order, placed, write->demands);
-      !valid)
-    co_return write->finish(valid.error());
+  const Outcome<LocalWrite> valid = writing::local_write(write->order, placed, write->demands);
+  if (!valid) co_return write->finish(valid.error());
+  // The expiry to keep may be on a node that the client has read and this one cannot reach.
+  const auto misses_context = [&](const DotSet& known) {
+    return lookup == Lookup::covering && !known.covers(valid->context.value());
+  };
   if (with_.clocks.in_doubt()) co_await with_.clocks.confirm(deadline);
   if (!write->order.terms.idempotency_key.empty())
     write->begun = with_.homes.stamp_at(placed.arc, with_.time());
@@ -568,6 +572,8 @@ Task<void> WritePipeline::prepare(WritePtr write, Lookup lookup, FirstFetch firs
     HeldElsewhere held = co_await held_elsewhere(with_, placed, deadline);
     if (held.primaries == 0 && removes_what_it_reads(*write))
       co_return write->finish(writing::nothing_to_remove_from());
+    if (misses_context(filled_context(held.merged.object, held.merged.seen)))
+      co_return write->finish(quorum_not_met(held.primaries, write->demands.w, false));
     write->elsewhere = std::make_unique<LocalObject>(std::move(held.merged));
     write->read_too_few = write->lookup != Lookup::votes;
   } else if (reads_first(write->lookup)) {
@@ -577,6 +583,8 @@ Task<void> WritePipeline::prepare(WritePtr write, Lookup lookup, FirstFetch firs
     // Its origin reaches another replica, which may have what this node cannot read.
     if (!found->majority && write->from_peer && !write->order.last_resort)
       co_return reroute(write, writing::left_to_next(quorum_not_met(0, write->demands.w, false)));
+    if (!found->majority && misses_context(found->contexts))
+      co_return write->finish(quorum_not_met(0, write->demands.w, false));
     write->also_replaces = std::move(found->contexts);
     write->archived = std::move(found->archived);
     write->read_too_few = !found->majority;

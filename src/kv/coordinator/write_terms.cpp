@@ -75,8 +75,9 @@ Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDeman
   // The expiry is fixed with the dot, so votes would come too late. A context does not help: it
   // names the replaced values without their expiries, and may name one that only one replica has.
   const bool always_keeps = order.update == Update::patch || order.update == Update::add;
-  if (order.terms.keep_ttl && !always_keeps) return Lookup::all;
   const Overlap overlap = overlap_of(demands.quorums);
+  if (order.terms.keep_ttl && !always_keeps)
+    return order.context && demands.sloppy && !overlap.strict ? Lookup::covering : Lookup::all;
   // A repeated write could show strict readers a replaced value again.
   if (!order.context && overlap.strict) return Lookup::majority;
   // An earlier attempt may have gone through another node.

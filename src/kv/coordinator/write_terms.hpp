@@ -49,6 +49,7 @@ enum class Lookup : std::uint8_t {
   none,       ///< It need not, or cannot: it replaces only what its coordinator holds.
   votes,      ///< Replicas report them with their votes, and the write is repeated.
   reachable,  ///< It first reads from a majority, or from as many replicas as can be reached.
+  covering,   ///< As `all`, but fewer will do if they have seen what its context covers.
   majority,   ///< It first reads from a majority, and fails without one.
   all,        ///< The same, but it also waits briefly for the remaining replicas.
 };
@@ -57,6 +58,9 @@ enum class Lookup : std::uint8_t {
 Lookup lookup_of(const WriteOrder& order, const Placed& placed, const WriteDemands& demands);
 inline bool reads_first(Lookup lookup) { return lookup >= Lookup::reachable; }
 inline bool needs_majority(Lookup lookup) { return lookup >= Lookup::majority; }
+inline bool waits_for_all(Lookup lookup) {
+  return lookup == Lookup::covering || lookup == Lookup::all;
+}
 
 /// FetchOrder::request_key for the lookup of a write. Only opaque keys need the archive.
 std::uint64_t archive_key_of(const WriteTerms& terms);

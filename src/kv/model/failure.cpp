@@ -77,7 +77,7 @@ Failure too_late(std::size_t acknowledged, std::size_t needed, bool indeterminat
   Failure failure = counted(FailureCode::timeout, acknowledged, needed, indeterminate);
   failure.detail =
       "timed out waiting for a quorum" + count(acknowledged, needed) +
-      (indeterminate ? may_have_happened : "try again, or allow more time with ?timeout=");
+      (indeterminate ? may_have_happened : "try again, or give the operation a longer timeout");
   return failure;
 }
 

@@ -28,13 +28,22 @@ std::size_t judged_bytes_per_turn(const Filter& filter) {
   }
 }
 
+bool counts_every_value(const QueryBody& query, const Filter& filter) {
+  return query.aggregation && filter.conditions.empty() && filter.alternatives.empty();
+}
+
+bool parse_candidate(JsonTree& document, std::string_view value, bool takes_any) {
+  return document.parse_object(value) || (takes_any && document.parse_object("{}"));
+}
+
 Result<KeyVerdict> QueryJudge::judge(std::string_view key, const std::vector<Sibling>& live,
                                      const PositionRange& range) const {
   KeyVerdict verdict;
   JsonTree document;
+  const bool takes_any = plan.index().is_key_order() && counts_every_value(query, plan.filter());
   // Returns whether this value has the first position so far.
   const auto consider = [&](std::string_view json) {
-    if (!document.parse_object(json)) return false;
+    if (!parse_candidate(document, json, takes_any)) return false;
     std::optional<std::string> position = plan.listed_tuple(document);
     if (!position) return false;
     position->append(key);
@@ -52,11 +61,10 @@ Result<KeyVerdict> QueryJudge::judge(std::string_view key, const std::vector<Sib
     std::vector<const Sibling*> values =
         shown(live, lww ? cluster::Conflicts::lww : cluster::Conflicts::siblings, now);
     verdict.siblings = static_cast<std::uint32_t>(values.size());
-    // Like a scan, a query without an index sees only the newest sibling.
-    if (plan.index().is_key_order() && !values.empty()) values.resize(1);
     for (const Sibling* const value : values)
       if (consider(value->value.view())) first = value;
-    if (first != nullptr && first != values.back()) check(document.parse(first->value.view()));
+    if (first != nullptr && first != values.back())
+      check(parse_candidate(document, first->value.view(), takes_any));
   }
   if (!verdict.matches() || !range.contains(verdict.position)) return KeyVerdict();
   if (query.aggregation) {

@@ -31,4 +31,9 @@ struct QueryJudge {
 /// The bytes of records that may be tested against `filter` in one turn of an event loop.
 std::size_t judged_bytes_per_turn(const Filter& filter);
 
+/// For a query without an index: totals without a condition include every key, whatever its value.
+bool counts_every_value(const QueryBody& query, const Filter& filter);
+/// False unless `value` is a JSON object. With `takes_any`, anything else counts as an empty one.
+bool parse_candidate(JsonTree& document, std::string_view value, bool takes_any);
+
 }  // namespace ouro::kv

@@ -37,6 +37,7 @@ class QueryPlan {
   QueryPlan& operator=(const QueryPlan&) = delete;
 
   const IndexSchema& index() const { return index_; }
+  const Filter& filter() const { return filter_; }
 
   /// The tuple of the one row at which the document is listed; nothing if it does not match.
   std::optional<std::string> listed_tuple(const JsonTree& document) const;

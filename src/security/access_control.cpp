@@ -1,5 +1,6 @@
 #include "security/access_control.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace ouro::security {
@@ -14,7 +15,8 @@ void AccessControl::configure(AccessSettings settings) {
   settings_.publish(shared);
   audit.set_limit(shared->audit_bytes_max);
   audits_data_ = !shared->audit_buckets.empty();
-  max_staleness_ = shared->max_staleness;
+  max_staleness_ = shared->max_staleness.value_or(Duration());
+  has_bound_ = shared->max_staleness.has_value();
   mode_ = shared->mode;
 }
 
@@ -24,11 +26,15 @@ std::string AccessControl::node_name() const {
   return self != nullptr ? self->name : std::string();
 }
 
+Duration AccessControl::max_staleness() const {
+  return uses_default_bound() && !outlives_region_ ? default_max_staleness : max_staleness_.load();
+}
+
 Freshness AccessControl::freshness(Instant now) const {
   if (!loaded()) return Freshness::loading;
-  const Duration bound = max_staleness_.load();
-  return bound != Duration() && confirmed_at() < now - bound ? Freshness::stale
-                                                             : Freshness::current;
+  const Duration bound = max_staleness();
+  const Instant since = has_bound_ ? confirmed_at() : std::max(confirmed_at(), parts_.started);
+  return bound != Duration() && since < now - bound ? Freshness::stale : Freshness::current;
 }
 
 void AccessControl::request_confirmation() {

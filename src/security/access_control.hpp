@@ -24,7 +24,7 @@ namespace ouro::security {
 enum class Freshness : std::uint8_t {
   current,
   loading,  ///< Since its start the node has known that newer grants exist, and lacks them.
-  stale,    ///< The last confirmation is older than AccessSettings::max_staleness.
+  stale,    ///< The last confirmation is older than AccessControl::max_staleness().
 };
 
 enum class RateUnit : std::uint8_t { requests, bytes };
@@ -46,6 +46,7 @@ class AccessControl {
     NodeId self{};
     FileSystem& files;
     Lane& audit_lane;
+    Instant started{};
   };
   AccessControl(Parts parts, AccessSettings settings);
 
@@ -59,7 +60,11 @@ class AccessControl {
   std::string node_name() const;
 
   bool loaded() const { return loaded_.load(std::memory_order_relaxed); }
-  bool bounds_staleness() const { return max_staleness_.load() != Duration(); }
+  /// 0: none. Unless it is set, it is default_max_staleness where credentials are required, counted
+  /// from the node's start at the earliest, and none if awaits_staleness_choice().
+  Duration max_staleness() const;
+  /// The bound is not set, and the cluster has chosen to outlive a region, which one would undo.
+  bool awaits_staleness_choice() const { return uses_default_bound() && outlives_region_; }
   Freshness freshness(Instant now) const;
   /// state() includes every change that was acknowledged anywhere before this time.
   Instant confirmed_at() const { return confirmed_at_.load(); }
@@ -77,17 +82,22 @@ class AccessControl {
   void on_request(std::function<void()> wake) { wake_ = std::move(wake); }
   bool take_request() { return requested_.exchange(false); }
   void set_loaded(bool loaded) { loaded_ = loaded; }
+  void set_outlives_region(bool outlives) { outlives_region_ = outlives; }
   void confirm(Instant as_of);
 
   AuditTrail audit;
   AccessCounters counters;
 
  private:
+  bool uses_default_bound() const { return !has_bound_ && mode() == AuthMode::required; }
+
   Parts parts_;
   Published<AccessSettings> settings_;
   std::atomic<AuthMode> mode_{AuthMode::off};
   std::atomic<bool> audits_data_{false};
   std::atomic<Duration> max_staleness_{Duration()};
+  std::atomic<bool> has_bound_{false};  // max_staleness_ is set
+  std::atomic<bool> outlives_region_{false};
   std::atomic<bool> loaded_{false};
   std::atomic<Instant> confirmed_at_{Instant::min()};
   std::atomic<bool> requested_{false};

@@ -2,6 +2,7 @@
 
 #include "base/coding.hpp"
 #include "cluster/state/access_rules.hpp"
+#include "cluster/state/layouts.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/post.hpp"
 #include "runtime/reply.hpp"
@@ -25,6 +26,18 @@ constexpr Duration leader_timeout = 1s;
 constexpr Duration enrollment_timeout = 3s;
 constexpr Duration confirmation_interval_max = 5s;
 constexpr Duration expiry_interval = 5s;
+
+/// Whether some bucket keeps serving in a region that is cut off from the others.
+bool has_local_scope(const cluster::State& state) {
+  const auto is_local = [](const cluster::BucketProperties& bucket) {
+    return bucket.conflicts != cluster::Conflicts::strong && bucket.regions.size() > 1 &&
+           bucket.scope == cluster::Scope::local;
+  };
+  if (!cluster::has_regions(state)) return false;
+  for (const auto& [name, bucket] : state.buckets)
+    if (!bucket.dropped && is_local(bucket.properties)) return true;
+  return is_local(state.defaults);
+}
 
 }  // namespace
 
@@ -93,7 +106,7 @@ Duration AccessKeeper::tick() const {
 }
 
 Duration AccessKeeper::confirmation_interval() const {
-  const Duration bound = parts_.control.settings()->max_staleness;
+  const Duration bound = parts_.control.max_staleness();
   if (!confirmed_) return keeper_tick;
   return bound == Duration() ? confirmation_interval_max
                              : std::min(bound / 4, confirmation_interval_max);
@@ -102,6 +115,7 @@ Duration AccessKeeper::confirmation_interval() const {
 Task<WorkerStep> AccessKeeper::keep_current() {
   const bool requested = parts_.control.take_request() || requested_;
   const bool enabled = parts_.control.mode() != AuthMode::off;
+  if (enabled) parts_.control.set_outlives_region(has_local_scope(*parts_.control.state()));
   if (requested || (enabled && clock_.now() >= next_confirmation_)) co_await confirm();
   if (enabled && clock_.now() >= next_enrollment_) {
     co_await enroll();

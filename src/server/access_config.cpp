@@ -3,6 +3,7 @@
 #include "net/os/secret_file.hpp"
 #include "security/token.hpp"
 #include "server/log.hpp"
+#include "server/settings.hpp"
 
 #include <chrono>
 #include <string>
@@ -29,7 +30,8 @@ security::AccessSettings access_settings(const Config& config) {
   for (const auto mode : {security::AuthMode::permissive, security::AuthMode::required})
     if (config.auth == security::mode_name(mode)) settings.mode = mode;
   settings.admin_token = config.admin_token;
-  settings.max_staleness = std::chrono::seconds(config.auth_max_staleness_seconds);
+  if (is_given(config, "auth_max_staleness_seconds"))
+    settings.max_staleness = std::chrono::seconds(config.auth_max_staleness_seconds);
   settings.audit_directory = config.audit_dir;
   if (config.audit_output == "stdout") settings.audit_stream = print_audit_records;
   settings.audit_bytes_max = std::uint64_t{config.audit_max_mib} << 20;

@@ -371,7 +371,8 @@ std::string render_config(const Config& config) {
     if (setting.alone && config.founds()) continue;
     const std::string value = setting.show(config);
     // What is not set has no form of its own in a file.
-    if (!value.empty() || setting.show(Config()) != value) text += toml_line(setting, value);
+    const bool is_set = setting.acts_if_given ? is_given(config, setting.name) : !value.empty();
+    if (is_set || setting.show(Config()) != value) text += toml_line(setting, value);
   }
   for (const IssuerValue& value : issuer_values(config))
     text += fmt::format("{}.{}", value.table, toml_line(*value.setting, value.text));

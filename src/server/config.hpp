@@ -6,6 +6,7 @@
 
 #include "base/result.hpp"
 #include "cluster/state/view.hpp"
+#include "security/settings.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -58,7 +59,7 @@ struct Config {
   std::string alone_region;                  ///< The region of `alone`. Empty: the cluster's first.
   std::vector<PeerPlace> join;               ///< Members to ask to be let in.
   std::optional<unsigned> bootstrap_expect;  ///< Found a cluster of this many nodes from `join`.
-  bool require_all_founders = false;         ///< Of the [[node]] tables, instead of a majority.
+  bool require_all_founders = true;          ///< Of the [[node]] tables, instead of a majority.
   bool autopilot = false;                    ///< Of a cluster that this node bootstraps.
   std::vector<std::string> peer_address_map;  ///< See server/address_map.hpp.
   std::string data_dir = "./ouro-data";
@@ -71,7 +72,7 @@ struct Config {
   std::string auth = "off";  ///< "off", "permissive" or "required".
   std::string admin_token_file;
   std::string admin_token;  ///< What that file held when it was read. No setting: never shown.
-  std::size_t auth_max_staleness_seconds = 0;
+  std::size_t auth_max_staleness_seconds = security::default_max_staleness.count();
   std::string certificate_users;  ///< For this and the next two see server/identity_config.hpp.
   JwtConfig jwt;
   std::map<std::string, JwtConfig> issuers;  ///< Of the tables [issuers.NAME].

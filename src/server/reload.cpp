@@ -31,7 +31,8 @@ Reload take_over(Config& running, const Config& read) {
   Reload reload;
   for (const Setting& setting : settings()) {
     const std::string from = setting.show(running), to = setting.show(read);
-    if (from == to) continue;
+    const bool same_origin = is_given(running, setting.name) == is_given(read, setting.name);
+    if (from == to && (same_origin || !setting.acts_if_given)) continue;
     const std::string name(setting.name);
     if (!setting.live) {
       reload.restart.push_back(name);

@@ -137,8 +137,8 @@ constexpr std::array table{
     plain<&Config::require_all_founders>(
         {.name = "require_all_founders",
          .kind = Kind::truth,
-         .help = "With [[node]] tables, bootstrap the cluster only when all of them respond, not a "
-                 "majority."}),
+         .help = "With [[node]] tables, bootstrap the cluster only when all of them respond. If "
+                 "false, a majority is enough."}),
     plain<&Config::autopilot>({.name = "autopilot",
                                .kind = Kind::truth,
                                .help = "Bootstrap the cluster with the autopilot on. All initial "
@@ -189,7 +189,8 @@ constexpr std::array table{
          .most = 31'536'000,
          .help = "Refuse credentials after this long without contact to the metadata leader; 0 "
                  "for no limit.",
-         .live = true}),
+         .live = true,
+         .acts_if_given = true}),
     plain<&Config::audit_output>(
         {.name = "audit_output",
          .words = "files stdout",
@@ -459,6 +460,11 @@ Status apply(Config& config, const Setting& setting, const std::string& text, Or
   setting.set(config, text);
   config.origins[std::string(setting.name)] = origin;
   return {};
+}
+
+bool is_given(const Config& config, std::string_view name) {
+  const auto origin = config.origins.find(name);
+  return origin != config.origins.end() && origin->second != Origin::standard;
 }
 
 Status apply_environment(Config& config,

@@ -23,8 +23,9 @@ struct Setting {
   std::string_view value{};  ///< What a value is, as help shows it: "DIR".
   std::string_view flag{};   ///< Where it is not the name with dashes: "--http-name".
   std::string_view help{};
-  bool live = false;   ///< It may change while a node runs: SIGHUP, `ouro config reload`.
-  bool alone = false;  ///< Not in a file with [[node]] tables, which say it there.
+  bool live = false;           ///< It may change while a node runs: SIGHUP, `ouro config reload`.
+  bool alone = false;          ///< Not in a file with [[node]] tables, which say it there.
+  bool acts_if_given = false;  ///< Giving its default value differs from leaving it out.
   void (*set)(Config& config, const std::string& text) = nullptr;  ///< `text` is valid.
   std::string (*show)(const Config& config) = nullptr;
 };
@@ -37,6 +38,9 @@ const Setting* setting_named(std::string_view name);
 /// Checks and takes a value, and notes where it came from. Error invalid_argument says what it may
 /// be, beginning with the setting's name.
 Status apply(Config& config, const Setting& setting, const std::string& text, Origin origin);
+
+/// Whether a file, the environment or a flag has set it.
+bool is_given(const Config& config, std::string_view name);
 
 /// Takes what the environment says: `value_of("OURO_LOOPS")` is empty if that is not set.
 Status apply_environment(Config& config,

@@ -93,14 +93,14 @@ class Founding(unittest.TestCase):
         self.assertEqual(done.returncode, 1)
         self.assertIn(b"--join", done.stderr)
 
-    def test_a_file_that_requires_all_founders_waits_for_them(self):
-        self.use_file("require_all_founders = true\n")
+    def test_listed_members_wait_for_all_of_them(self):
+        self.use_file()
         for node in self.nodes[:2]:
             self.launch(node)
         self.expect_log(self.nodes[0], "2 of 3 initial members respond, and 3 are required")
 
     def test_nodes_of_two_foundings_report_each_other(self):
-        self.use_file()
+        self.use_file("require_all_founders = false\n")
         survivor, *wiped = self.nodes
         for node in self.nodes:
             self.launch(node)

@@ -76,7 +76,7 @@ class Zones(unittest.TestCase):
                           for number, port in ports.items())
         for process in processes.values():
             path = directory / f"{process.name}.toml"
-            path.write_text(f'self = "{process.name}"\nbind = "127.0.0.1"\nrequire_all_founders = true\n'
+            path.write_text(f'self = "{process.name}"\nbind = "127.0.0.1"\n'
                             f'[cluster]\nid = "a1"\narcs = 32\n{members}')
             process.arguments = ["serve", "--config", str(path), "--data-dir", str(process.directory), "--loops", "1"]
             cls.addClassCleanup(process.stop, signal.SIGKILL)

@@ -80,7 +80,7 @@ class OperatorDays(BackupTest):
                           for number, each in enumerate(self.servers, 1))
         for each in self.servers:
             config = self.root / f"{each.name}.toml"
-            config.write_text(f'self = "{each.name}"\nrequire_all_founders = true\n'
+            config.write_text(f'self = "{each.name}"\n'
                               f'[cluster]\nid = "d1"\nseed = "1"\narcs = 16\n{members}')
             each.arguments = ["serve", "--data-dir", each.directory, "--config", config, "--loops", "1"]
             self.addCleanup(each.stop, signal.SIGKILL)

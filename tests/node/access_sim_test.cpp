@@ -62,7 +62,7 @@ Task<Received> exchange(HttpHandler& handler, Clock& clock, Sent sent) {
   co_return received;
 }
 
-SimClusterOptions secure_options(unsigned nodes, Duration staleness) {
+SimClusterOptions secure_options(unsigned nodes, std::optional<Duration> staleness) {
   SimClusterOptions options;
   options.nodes = nodes;
   options.configure = [staleness](NodeId, NodeConfig& config) {
@@ -72,7 +72,8 @@ SimClusterOptions secure_options(unsigned nodes, Duration staleness) {
 }
 
 struct SecureCluster {
-  explicit SecureCluster(std::uint64_t seed = 1, unsigned nodes = 3, Duration staleness = {})
+  explicit SecureCluster(std::uint64_t seed = 1, unsigned nodes = 3,
+                         std::optional<Duration> staleness = {})
       : world(seed, secure_options(nodes, staleness)) {
     await_all();
   }
@@ -213,6 +214,26 @@ TEST_CASE("a staleness bound stops a node that is cut off, except for its metric
   c.world.network().heal();
   c.world.scheduler().run_for(10s);
   CHECK(c.get(n3, token, "a").served());
+}
+
+TEST_CASE("by default, a node that is cut off trusts its grants for five minutes") {
+  SecureCluster c;
+  const std::string token = c.add_user("u", {"a"});
+  c.world.scheduler().run_for(10s);
+  c.world.network().isolate(n3);
+  if (GENERATE(false, true)) {  // counted from its start
+    c.world.scheduler().run_for(4min);
+    c.world.power_loss(n3, sim::CrashPolicy());
+    c.world.start(n3);
+  }
+  c.world.scheduler().run_for(290s);
+  CHECK(c.as_admin(n3, HttpMethod::get, "/v1/auth/users").status == 200);
+  c.world.scheduler().run_for(20s);
+  CHECK(c.as_admin(n3, HttpMethod::get, "/v1/auth/users").status == 503);
+  CHECK(c.get(n3, token, "a").body.contains("auth_max_staleness_seconds"));
+  for (const char* const path : {"/v1/cluster", "/v1/ring", "/v1/buckets"})
+    CHECK(c.as_admin(n3, HttpMethod::get, path).status == 200);
+  CHECK(c.get(n1, token, "a").served());
 }
 
 TEST_CASE("a revocation survives a power loss on a node that restarts alone") {

@@ -33,7 +33,8 @@ AutopilotStage::AutopilotStage(std::uint64_t seed, SimClusterOptions options,
                                std::uint32_t down_after_seconds)
     : random_(seed), cluster_(seed, complete(std::move(options))) {
   await("the founders serve", [this] { return cluster_.serving() == cluster_.nodes(); });
-  if (cluster_.has_regions()) put("/v1/buckets", R"({"defaults":{"regions":"eu:3,us:3"}})");
+  if (cluster_.has_regions())
+    put("/v1/buckets", R"({"defaults":{"regions":"eu:3,us:3","scope":"local"}})");
   put("/v1/buckets/counters", R"({"type":"counter"})");
   put("/v1/buckets/strong",
       R"({"conflict":"strong","shards":2)" +

@@ -24,10 +24,27 @@ std::string must(RegionStage& s, NodeId at, const std::string& method, const std
 }
 
 void set_default_regions(RegionStage& s, const std::string& layout) {
-  must(s, eu1, "PUT", "/v1/buckets", R"({"defaults":{"regions":")" + layout + "\"}}");
+  must(s, eu1, "PUT", "/v1/buckets",
+       R"({"defaults":{"regions":")" + layout + R"(","scope":"local"}})");
 }
 
 bool has(const std::string& text, const std::string& part) { return text.contains(part); }
+
+TEST_CASE("the defaults spread only with a scope, which their followers take", "[regions]") {
+  RegionStage s(in_regions("eu:3,us:3"), "");
+  must(s, eu1, "PUT", "/v1/buckets/follower", R"({"ttl":60})");
+  must(s, eu1, "PUT", "/v1/buckets/confined", R"({"regions":"eu:3"})");
+  const auto is_global = [&s](const std::string& bucket) {
+    return has(must(s, eu1, "GET", "/v1/buckets/" + bucket), R"("scope":"global")");
+  };
+  CHECK(s.rest(eu1, "PUT", "/v1/buckets", R"({"defaults":{"regions":"eu:3,us:3"}})").status == 422);
+  must(s, eu1, "PUT", "/v1/buckets", R"({"defaults":{"regions":"eu:3,us:3","scope":"global"}})");
+  must(s, eu1, "PUT", "/v1/buckets/meanwhile", R"({"ttl":60})");
+  REQUIRE(s.soon([&] { return is_global("unconfigured"); }));
+  must(s, eu1, "PUT", "/v1/buckets/later", R"({"regions":"eu:2,us:2"})");
+  for (const char* const bucket : {"follower", "meanwhile", "later"}) CHECK(is_global(bucket));
+  CHECK_FALSE(is_global("confined"));
+}
 
 TEST_CASE("one change of the defaults moves all buckets that follow them, and no other",
           "[regions][r-defaults]") {
@@ -40,7 +57,8 @@ TEST_CASE("one change of the defaults moves all buckets that follow them, and no
     must(s, eu1, "PUT", "/v1/buckets/parted", R"({"n":)" + n + "}");
     REQUIRE(s.change_ends());
   }
-  CHECK(has(must(s, eu1, "GET", "/v1/overview"), "ouro bucket defaults regions=eu:3,us:3"));
+  CHECK(has(must(s, eu1, "GET", "/v1/overview"),
+            "ouro bucket defaults regions=eu:3,us:3 scope=global"));
 
   set_default_regions(s, "eu:3,us:3");
   REQUIRE(s.change_ends());
@@ -143,7 +161,8 @@ TEST_CASE("buckets are created without the first region, and keep the writes tha
   REQUIRE(s.soon([&] { return s.world.group(other).leader > eu2; }));
   CHECK(has(must(s, other, "DELETE", "/v1/buckets/old?keep=properties&dry_run=warnings"),
             "region eu is unreachable"));
-  must(s, other, "PUT", "/v1/buckets/plain", R"({"regions":"us:2,eu:2"})");
+  CHECK(s.rest(other, "DELETE", "/v1/buckets/old?keep=properties", "").status == 409);
+  must(s, other, "PUT", "/v1/buckets/plain", R"({"regions":"us:2,eu:2","scope":"local"})");
   must(s, other, "PUT", "/v1/buckets/strong", R"({"conflict":"strong","regions":"us:2,ap:1"})");
   must(s, other, "PUT", "/v1/kv/strong/both", "us");
   for (const char* const key : {"plain/k", "strong/k", "strong/both"})

@@ -52,6 +52,18 @@ TEST_CASE("where a value comes from changes with it") {
   CHECK(running.origins.at("log_level") == Origin::file);
 }
 
+TEST_CASE("the default staleness is a change when it is set, and when it is unset again") {
+  Config running, read;
+  REQUIRE(apply(read, *setting_named("auth_max_staleness_seconds"), "300", Origin::file));
+  for (const Config& next : {read, Config()}) {
+    CHECK(take_over(running, next).changed.size() == 1);
+    CHECK(take_over(running, next).changed.empty());
+    const Result<Config> rendered = parse_config(render_config(next), "file");
+    REQUIRE(rendered.has_value());
+    CHECK(take_over(running, *rendered).changed.empty());
+  }
+}
+
 TEST_CASE("other members in the file need a restart, and the cluster's own commands") {
   Config running;
   running.cluster.cluster = 7;

@@ -218,6 +218,7 @@ std::string access_status_json(const security::AccessControl& control, Epoch rev
   Json document{{"mode", security::mode_name(control.mode())}, {"revision", revision}};
   if (control.mode() != security::AuthMode::off)
     document["grants"] = freshness.at(static_cast<std::size_t>(control.freshness(now)));
+  if (control.awaits_staleness_choice()) document["staleness_unbounded"] = true;
   if (const Instant confirmed = control.confirmed_at(); confirmed != Instant::min())
     document["confirmed_seconds_ago"] = std::chrono::duration<double>(now - confirmed).count();
   const std::shared_ptr<const security::Trust> trust = control.identity.current();

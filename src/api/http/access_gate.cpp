@@ -78,20 +78,30 @@ Problem auth_unavailable(std::string detail) {
   return problem;
 }
 
+/// The routes that find out why a node is cut off, or get it a leader again. They show no values.
+bool serves_recovery(const Route& route) {
+  using Scope = Permission::Scope;
+  const Permission& needs = route.permission;
+  if (needs.scope == Scope::cluster && needs.verbs == Verbs(Verb::cluster))
+    return route.path.starts_with("/v1/cluster/") || route.path == "/v1/config/reload" ||
+           needs.only_reads;
+  if (route.method != HttpMethod::get) return false;
+  if (needs.scope == Scope::cluster)
+    return Verbs{Verb::monitor, Verb::metrics}.has_all(needs.verbs);
+  return needs.scope == Scope::signed_in || needs.scope == Scope::any_grant ||
+         needs.scope == Scope::bucket_member;
+}
+
 }  // namespace
 
 std::optional<Problem> AccessGate::problem_with_grants(const Route* route) const {
-  if (control_.loaded() && !control_.bounds_staleness()) return std::nullopt;
   const security::Freshness freshness = control_.freshness(clock_.now());
   if (freshness == security::Freshness::loading)
     return auth_unavailable(
         "this node has not loaded the current users and roles since it started: retry, or use "
         "another node");
-  // Status and metrics show no keys, and are needed to find out why the node is cut off.
-  const bool diagnoses = route != nullptr && route->method == HttpMethod::get &&
-                         route->permission.scope == Permission::Scope::cluster &&
-                         Verbs{Verb::monitor, Verb::metrics}.has_all(route->permission.verbs);
-  if (freshness == security::Freshness::current || diagnoses) return std::nullopt;
+  if (freshness == security::Freshness::current || (route != nullptr && serves_recovery(*route)))
+    return std::nullopt;
   return auth_unavailable(
       "this node has not reached the metadata leader within auth_max_staleness_seconds, so its "
       "users and roles may be out of date: use another node");

@@ -428,6 +428,13 @@ std::vector<AccessFinding> access_findings(const Json& status) {
     if (node.value("grants", "current") != "current")
       findings.push_back({name + " refuses credentials, because its grants are not current",
                           "restore its connection to the metadata leader: ouro cluster status"});
+    if (node.value("staleness_unbounded", false))
+      findings.push_back(
+          {name +
+               " would accept revoked credentials for as long as it is cut off, because a bucket "
+               "has scope=local in several regions",
+           "set auth_max_staleness_seconds: 300 stops a region that is cut off after five minutes, "
+           "and 0 lets it keep serving"});
     if (node.contains("jwks_error"))
       findings.push_back(
           {name + " cannot load the keys of the JWT issuer: " + node.value("jwks_error", ""),

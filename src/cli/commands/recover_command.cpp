@@ -134,7 +134,8 @@ int lead(const RecoverCommand& command, Meta& meta, const node::Standing& standi
       command, meta,
       command.from_backup ? "All changes since the backups are discarded. Does this backup have "
                             "the highest position?"
-                          : "Metadata changes that only the lost voters stored are discarded. "
+                          : "Metadata changes that only the lost voters stored are discarded, "
+                            "so repeat recent revocations of tokens and roles afterwards. "
                             "Does this survivor have the highest position?");
   if (code) return *code;
   if (command.from_backup)

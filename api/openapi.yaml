@@ -146,7 +146,7 @@ paths:
         - { name: "Ouro-Meta-*", in: header, schema: { type: string }, description: "User metadata, stored and returned with the value. Values are UTF-8; non-ASCII bytes of names are percent-encoded." }
         - { name: Repr-Digest, in: header, schema: { type: string }, description: "sha-256=:…: or sha-512; the write is rejected if the body does not match." }
         - { name: Content-Encoding, in: header, schema: { enum: [identity, gzip, zstd] }, description: The body is decompressed before it is stored. }
-        - { name: Prefer, in: header, schema: { type: string }, description: "return=representation returns the stored value." }
+        - { name: Prefer, in: header, schema: { type: string }, description: "return=representation returns the stored value. With Ouro-TTL: keep, fallback-ttl=SECONDS is the TTL if the key has no value." }
       requestBody: { required: true, content: *bytes, description: "Any bytes, up to the bucket's value_max (at most 8 MiB)." }
       responses:
         "200": { $ref: "#/components/responses/Value" }
@@ -282,6 +282,7 @@ paths:
         - { name: cursor, in: query, schema: { type: string }, description: The cursor from the previous page. }
         - { name: values, in: query, schema: { type: boolean } }
         - { name: snapshot, in: query, schema: { type: boolean }, description: "Strong buckets: all pages show one moment, and items include meta and lease. A snapshot that is lost, or idle for 60 s, gives 410." }
+        - { name: Prefer, in: header, schema: { type: string }, description: "durable-snapshot makes a snapshot outlast elections, as that of a backup does." }
         - { name: reverse, in: query, schema: { type: boolean }, description: Descending key order. }
         - { name: siblings, in: query, schema: { type: boolean }, description: "Only keys that have several values. A page can be short or empty and not be the last. Not for strong buckets." }
         - { name: order, in: query, schema: { enum: [key, token] } }
@@ -450,7 +451,7 @@ paths:
       summary: Find keys through an index
       description: Lists the matches in the order of the index, and then by key. Needs the verbs list and read on the prefix, or on the whole bucket.
       parameters: &query_parameters
-        - { name: snapshot, in: query, schema: { type: boolean }, description: "Strong buckets: all pages show one moment." }
+        - { name: snapshot, in: query, schema: { type: boolean }, description: "Strong buckets: all pages show one moment. The default for counts and totals." }
         - { $ref: "#/components/parameters/r" }
         - { $ref: "#/components/parameters/consistency" }
         - { $ref: "#/components/parameters/scope" }
@@ -633,7 +634,7 @@ paths:
       summary: Run a compare/then/else transaction
       description: |
         A fence, lease, number or size error fails the whole request, and nothing is applied.
-        A compare, a get and a delete can have a range in place of a key: any of prefix, start and end. An empty prefix is the entire bucket.
+        A compare, a get and a delete can have a range in place of a key: any of prefix, start and end. An empty prefix is the entire bucket, but a delete of that needs all.
         A transaction has at most 16 ranges, with 4096 keys and 512 KiB of key bytes in all of them (413 txn_too_large).
         On a range, a compare needs the verb list, a get needs list and, unless it has keys_only, read, and a delete needs delete.
       parameters: [{ $ref: "#/components/parameters/timeout" }, { $ref: "#/components/parameters/idempotency" }]
@@ -886,6 +887,7 @@ paths:
         The writes of a followed bucket first wait for up to four seconds, until the backup follower has saved it. An Ouro-Warning header says if it has not.
       parameters:
         - { name: keep, in: query, schema: { enum: [properties] }, description: "Truncate: delete all keys and keep the properties. Also works for a bucket that was never configured." }
+        - { name: ignore_unreachable, in: query, schema: { type: boolean }, description: "Delete even if the nodes that do not answer could serve a quorum of the bucket. Otherwise that gives 409." }
         - &only_warnings { name: dry_run, in: query, schema: { enum: [warnings] }, description: "Change nothing, and return what is at risk. Otherwise each warning is an Ouro-Warning header." }
       responses:
         "200": { description: The result of a dry run., content: { application/json: { schema: { $ref: "#/components/schemas/Warnings" } } } }
@@ -2604,6 +2606,7 @@ components:
               key_base64: { type: string }
               <<: *range
               keys_only: { type: boolean, description: A get of a range returns no values. }
+              all: { type: boolean, description: A delete removes every key of the bucket. }
               value: { anyOf: &stored_json [{ type: string }, { type: object }, { type: array, items: {} }], description: "An object or array is stored as JSON. For patch, a JSON merge patch or its text." }
               value_base64: { type: string }
               content_type: { type: string }

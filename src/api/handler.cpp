@@ -314,7 +314,11 @@ Continuation Handler::dispatch(HttpRequest& request, HttpResponse& response, boo
     return reject(deny_route({*caller, head, asked.request_id}, named->name), asked, response);
   if (const auto problem = problem_with_headers(head, *match->route))
     return reject(*problem, asked, response);
-  asked.ignored_header = ignored_header(head, route);
+  const std::string_view ignored = ignored_header(head, route);
+  if (!ignored.empty() && is_write(head, route))
+    if (const auto problem = problem_with_unknown_header(head))
+      return reject(*problem, asked, response);
+  asked.ignored_header = ignored;
   if (route.method != HttpMethod::get && head.field("Idempotency-Key").data() != nullptr)
     asked.time = services_.clock.wall();
   OpenSpan span = follow(head, *match->route, asked);

@@ -118,7 +118,7 @@ TEST_CASE("a member is shown with status, seat, address and how it looks from he
 TEST_CASE("the audit and the buckets of an outage say when they were cut") {
   State state = three_founders();
   const auto buckets_cut = [&state] {
-    return Json::parse(outage_json(look_at(state), {}))["by_n"][0]["buckets_truncated"];
+    return Json(outage_json(state, 0, {})["by_n"][0]["buckets_truncated"]);
   };
   state.audit.resize(30);
   for (int i = 0; i < 100; ++i) state.buckets[std::to_string(i)].properties = state.defaults;

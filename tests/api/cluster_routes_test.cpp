@@ -113,6 +113,10 @@ TEST_CASE("arcs are doubled by their number, and a dry run only tells it") {
 
 TEST_CASE("what if nodes were down: the arcs that have no quorum") {
   Bench bench;
+  const auto second = bench.post("/v1/ring/what-if", R"({"down":["n1"]})");
+  CHECK(second["already_down"][0] == "n3");
+  CHECK(second["by_n"][0]["no_reads"].size() == 256);
+  bench.peers.all_there = true;
   const auto one = bench.post("/v1/ring/what-if", R"({"down":["n1"]})");
   CHECK(one["down"][0] == "n1");
   CHECK(one["by_n"][0]["no_reads"].empty());

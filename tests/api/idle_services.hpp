@@ -21,7 +21,11 @@ class NoShards final : public strong::Admin {
     co_return Error{ErrorCode::unsupported, "this cluster creates no shards"};
   }
   Task<Status> drop(strong::AdminRequest) override { co_return not_found(); }
-  Task<std::set<NodeId>> drain(Epoch, Instant) override { co_return std::set<NodeId>(); }
+  Task<std::set<NodeId>> drain(Epoch, Instant) override {
+    std::set<NodeId> all;
+    for (std::uint32_t id = 1; id <= 16; ++id) all.insert(NodeId{id});
+    co_return all;
+  }
   Task<Result<std::vector<strong::ShardStatus>>> status(strong::AdminRequest) override {
     co_return not_found();
   }

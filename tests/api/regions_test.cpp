@@ -166,7 +166,8 @@ TEST_CASE("a dry run names what crosses the link, and changes nothing") {
   const auto dry_run = [&bench](const char* body) {
     return json::parse(bench.ask(HttpMethod::put, "/v1/buckets/b?dry_run=1", body).body.view());
   };
-  json plan = dry_run(R"({"regions":"eu:3,us:3"})");
+  CHECK(dry_run(R"({"regions":"eu:3,us:3"})")["code"] == "refused");
+  json plan = dry_run(R"({"regions":"eu:3,us:3","scope":"local"})");
   CHECK(plan["from"] == "eu:3");
   CHECK(plan["crossings"] == json::parse(R"([{"from":"eu","to":"us","bytes":null}])"));
   plan = dry_run(R"({"conflict":"strong","regions":"eu:2,us:1","home":"eu"})");

@@ -120,6 +120,7 @@ TEST_CASE("a partition that cannot serve is critical although its nodes are up")
   }
   SECTION("two disks are full") {
     all.members[n1].rejects_writes = all.members[n2].rejects_writes = true;
+    CHECK(all.judged().sentence.contains("n1 and n2 reject writes."));
   }
   SECTION("every replica of a shard has lost rows") {
     for (const NodeId node : {n1, n2, n3}) {

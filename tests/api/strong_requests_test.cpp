@@ -72,7 +72,7 @@ TEST_CASE("every write takes a TTL, and only a put has to keep one") {
 // Receipts hash these bytes, so a retry across an upgrade depends on them.
 TEST_CASE("the operations of a transaction are encoded as in release 0.5.0") {
   const strong::Txn txn = accepted(parse_txn(R"({"then":[
-      {"op":"put","key":1,"key":"k","value":"a\n","content_type":"","meta":{"a":"1","B":"2"}},
+      {"op":"put","key":"k","value":"a\n","content_type":"","meta":{"a":"1","B":"2"}},
       {"op":"append","key":"k","value_base64":"YQ==","ttl":"keep"},
       {"op":"add","key":"k","by":1.50,"decimal":true,"field":"f"},
       {"op":"add","key":"k","by":-0,"decimal":true},

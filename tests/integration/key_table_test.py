@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
 """Every operation on a key with every option, in every kind of bucket: alone, in a batch and in a transaction.
 
-key_table.txt has the responses of release 0.8.0, and what each request left in the key. To record a release, run this
-with its OURO_BINARY and with OURO_WRITE_TABLE=1."""
+key_table.txt has the responses, and what each request left in the key. A change of it needs an upgrade step. To record
+it, run this with OURO_WRITE_TABLE=1."""
 import base64
 import hashlib
 import itertools
 import json
 import os
 import pathlib
+import re
 
 from cluster import Answer, ClusterTest, main, wait_until
 
+ROOT = pathlib.Path(__file__).resolve().parents[2]
 TABLE = pathlib.Path(__file__).with_name("key_table.txt")
 KINDS = ("value", "document", "counter", "set", "strong")
 METHODS = {"get": "GET", "head": "HEAD", "put": "PUT", "delete": "DELETE", "patch": "PATCH", "add": "POST"}
@@ -235,7 +237,7 @@ class KeyTable(ClusterTest):
             return self.send_alone(op, "value", "warned", **options).headers.get("ouro-warning", "")
         cluster = self.ask("GET", "/v1/ring").json()["cluster"]
         self.assertEqual(warning("put", ttl=60, meta={"a": "b"}, **{"Ouro-Cluster": cluster, "OURO-TYPE": "value"}), "")
-        self.assertIn("Ouro-TLL", warning("put", **{"Ouro-TLL": 60}))
+        self.assertIn("Ouro-TLL", warning("get", **{"Ouro-TLL": 60}))
         self.assertIn("Ouro-Meta-a", warning("get", meta={"a": "b"}))
         self.assertIn("Ouro-TTL", warning("delete", ttl=60))
         for path in "/v1/kv/value", "/v1/ring":
@@ -265,8 +267,42 @@ class KeyTable(ClusterTest):
         operation = {"op": "put", "bucket": "value", "key": "flag", "value": "v", "sloppy": False}
         self.assertEqual(self.batch(operation)[0]["status"], 201)
 
-    def test_a_patch_with_an_operator_or_a_path_gets_a_warning(self):
-        for patch, warns in (('{"$set":{"a":1}}', True), ('{"a.b":1}', True), ('{"$ref":{"a.org":1.5}}', False)):
+    def test_a_write_with_an_unknown_header_of_ouro_is_rejected(self):
+        misspelled = {"Ouro-TTL-Seconds": "60"}
+        put = {"op": "put", "key": "misspelled", "value": "v"}
+        for method, path, body in (("PUT", "/v1/kv/strong/misspelled", "v"),
+                                   ("POST", "/v1/txn/strong", compact({"then": [put]})),
+                                   ("POST", "/v1/batch", compact({"ops": [{"bucket": "strong", **put}]}))):
+            self.assert_problem(self.ask(method, path, body, misspelled), 400, "unsupported_field")
+        self.assertEqual(self.send_alone("get", "strong", "misspelled").status, 404)
+        self.assertEqual(self.ask("POST", "/v1/query/strong", '{"count":true}', misspelled).status, 200)
+        for name in set(re.findall(r"Ouro-[A-Z][\w-]+", (ROOT / "api" / "openapi.yaml").read_text())):
+            answer = self.ask("PUT", "/v1/kv/value/copied", "v", {name: "1"})
+            self.assertNotIn(b"is not a header of this API", answer.body)
+
+    def test_an_operation_with_two_keys_or_values_is_rejected(self):
+        put = {"op": "put", "bucket": "strong", "key": "twice", "value": "a"}
+        results = self.batch({**put, "value_base64": "Yg=="}, {**put, "key_base64": "Yg=="},
+                             {**put, "value_base64": "", "key_base64": ""})
+        self.assertEqual([result["status"] for result in results], [400, 400, 201])
+        repeated = '{"then":[{"op":"put","key":"twice","value":"b","value":"c"}]}'
+        self.assert_problem(self.ask("POST", "/v1/txn/strong", repeated), 400, "bad_body")
+        self.assertEqual(self.send_alone("get", "strong", "twice").body, b"a")
+
+    def test_a_patch_with_an_operator_of_mongodb_is_rejected(self):
+        large = compact({"$set": {"a": [0] * 20_000}})
+        for patch, is_legal in (('{"$set":{"a":1}}', False), ('{"a":1,"\\u0024inc":{"a":1}}', False), (large, False),
+                                ('{"$set":null}', True), ('{"a":{"$set":1},"$oid":"$set"}', True)):
+            operation = {"op": "patch", "key": "operator", "value": patch}
+            statuses = [self.ask("POST", "/v1/txn/strong", compact({"then": [operation]})).status]
+            for bucket in ("document", "strong"):
+                statuses += [self.send_alone(bucket=bucket, **operation).status,
+                             self.batch({"bucket": bucket, **operation})[0]["status"]]
+            self.assertEqual(statuses, [200, 204, 204, 204, 204] if is_legal else [400] * 5, patch[:40])
+        self.assert_problem(self.ask("POST", "/v1/update/strong/none", '{"patch":{"$set":{"a":1}}}'), 400, "bad_body")
+
+    def test_a_patch_with_a_path_gets_a_warning(self):
+        for patch, warns in (('{"a.b":1}', True), ('{"$ref":{"a.org":1.5}}', False)):
             operation = {"op": "patch", "key": "literal", "value": patch}
             answers = [self.ask("POST", "/v1/txn/strong", compact({"then": [operation]}))]
             for bucket in ("document", "strong"):

@@ -44,7 +44,7 @@ class Conversions {
     await_health();
     nlohmann::json properties{{"type", counts_ ? "counter" : "value"}, {"w", 1}};
     if (!counts_) properties["conflict"] = "lww";
-    if (cluster_.has_regions()) properties["regions"] = "eu:2,us:1";
+    if (cluster_.has_regions()) properties.update({{"regions", "eu:2,us:1"}, {"scope", "local"}});
     must({"PUT", "/v1/buckets/b", properties.dump()});
   }
 

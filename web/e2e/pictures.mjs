@@ -81,7 +81,7 @@ async function oneRegion() {
 
 async function twoRegions() {
   demo = await Demo.start(3, { regions: ['eu', 'us'] });
-  demo.ouro('bucket', 'set', 'visits', 'regions=eu:3,us:3', '--node', demo.nodes[0]);
+  demo.ouro('bucket', 'set', 'visits', 'regions=eu:3,us:3', 'scope=local', '--node', demo.nodes[0]);
   busy = true;
   const clients = demo.nodes.map((_, i) => client(i));
   await sleep(warm_seconds * 1000);

@@ -45,3 +45,11 @@ it('only strong buckets have old values, and only those of tables have AWS setti
   expect(patchBody(tables, edits)).toEqual({ old_values: true, aws_settings: 'record' });
   expect(effectiveEdits(tables, { old_values: 'false', aws_settings: 'enforce' })).toEqual({});
 });
+
+it('a bucket that is first spread over regions sends the scope that was chosen, and no other', () => {
+  const local = { ...bucket, regions: 'eu:3', scope: 'local' as const };
+  const spread = { regions: 'eu:3,us:3' };
+  expect(effectiveEdits(local, spread)).toEqual(spread);
+  expect(effectiveEdits(local, { ...spread, scope: 'local' })).toEqual({ ...spread, scope: 'local' });
+  expect(effectiveEdits(local, { scope: 'local' })).toEqual({});
+});

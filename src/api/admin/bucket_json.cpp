@@ -365,6 +365,32 @@ void skip_told(JsonReader& reader) {
     reader.ignore(told);
 }
 
+std::optional<Problem> settle_unnamed_scope(const cluster::State& state,
+                                            const BucketProperties& present,
+                                            BucketProperties& wanted, bool of_defaults) {
+  const auto is_spread = [](const BucketProperties& bucket) {
+    return bucket.conflicts != cluster::Conflicts::strong && bucket.regions.size() > 1;
+  };
+  if (wanted.conflicts == cluster::Conflicts::strong || wanted.scope != cluster::Scope::local)
+    return std::nullopt;
+  if (is_spread(present) && present.scope == wanted.scope) return std::nullopt;
+  if (!of_defaults && cluster::follows_defaults(wanted, state.defaults)) {
+    wanted.scope = scope_of_followers(state).value_or(wanted.scope);
+    return std::nullopt;
+  }
+  if (!is_spread(wanted) || (!of_defaults && scope_of_followers(state) == wanted.scope))
+    return std::nullopt;
+  return Problem(
+      422, "refused",
+      "keys in several regions need a scope, which says where quorums are counted. "
+      "scope=global: a majority of all replicas; every region sees the latest write, and "
+      "requests wait for other regions. "
+      "scope=each: a majority in every region; the same, but one region that is down "
+      "fails all requests. "
+      "scope=local: a majority in the client's region; fast, and outlives the loss of a "
+      "region, but reads and deletes in another region can miss a write");
+}
+
 }  // namespace
 
 std::string buckets_json(const cluster::State& state) {
@@ -432,7 +458,25 @@ Checked<BucketProperties> parse_defaults(std::string_view body, const cluster::S
   JsonReader defaults(reader.object("defaults"));
   if (auto problem = reader.problem()) return *std::move(problem);
   skip_told(defaults);
-  return read_properties(defaults, state, state.defaults, true);
+  Checked<BucketProperties> wanted = read_properties(defaults, state, state.defaults, true);
+  defaults.skip_nulls();
+  if (!wanted || defaults.has("scope")) return wanted;
+  if (auto problem = settle_unnamed_scope(state, state.defaults, *wanted, true))
+    return *std::move(problem);
+  return wanted;
+}
+
+std::optional<cluster::Scope> scope_of_followers(const cluster::State& state) {
+  const bool changing = state.change && state.change->bucket && state.change->bucket->name.empty();
+  const BucketProperties& defaults = changing ? state.change->bucket->properties : state.defaults;
+  return defaults.regions.size() > 1 ? std::optional(defaults.scope) : std::nullopt;
+}
+
+std::optional<Problem> settle_scope(std::string_view request, const cluster::State& state,
+                                    const BucketProperties& present, BucketProperties& wanted) {
+  JsonReader named(request);
+  named.skip_nulls();
+  return named.has("scope") ? std::nullopt : settle_unnamed_scope(state, present, wanted, false);
 }
 
 }  // namespace ouro::api

@@ -7,6 +7,7 @@
 #include "api/http/problem.hpp"
 #include "cluster/state/state.hpp"
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -30,7 +31,17 @@ Checked<cluster::BucketProperties> parse_properties(std::string_view body,
                                                     const cluster::State& state,
                                                     std::string_view name);
 
-/// Of {"defaults":{…}}.
+/// The scope of the buckets that follow the defaults, if those are or will be in several regions.
+std::optional<cluster::Scope> scope_of_followers(const cluster::State& state);
+
+/// No scope suits everyone, so the request that first spreads an eventual bucket, or the defaults,
+/// over several regions must name one. Problem: refused. A bucket that comes to follow the defaults
+/// takes theirs. `request` is the JSON object of the properties, as the client sent it.
+std::optional<Problem> settle_scope(std::string_view request, const cluster::State& state,
+                                    const cluster::BucketProperties& present,
+                                    cluster::BucketProperties& wanted);
+
+/// Of {"defaults":{…}}. It needs a scope as in settle_scope().
 Checked<cluster::BucketProperties> parse_defaults(std::string_view body,
                                                   const cluster::State& state);
 

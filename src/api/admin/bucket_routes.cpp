@@ -8,16 +8,18 @@
 #include "api/admin/strong_creation.hpp"
 #include "api/admin/write_stop.hpp"
 #include "api/data/empty_result.hpp"
-#include "api/data/kv_terms.hpp"
+#include "api/data/scan_request.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/restore_id.hpp"
 #include "api/http/routes.hpp"
+#include "cluster/apply/apply.hpp"
 #include "cluster/planning/bucket_edit.hpp"
 #include "cluster/planning/bucket_trial.hpp"
 #include "cluster/planning/command_risks.hpp"
 #include "cluster/planning/unseen_keys.hpp"
 #include "cluster/state/access_rules.hpp"
 #include "cluster/state/edit_basis.hpp"
+#include "cluster/state/names.hpp"
 #include "runtime/coroutine.hpp"
 #include "strong/admin.hpp"
 
@@ -88,7 +90,7 @@ std::vector<std::string> silent_nodes(const Services& with, const std::string& b
 }
 
 Error cannot_look(const std::string& bucket, const kv::Failure& failure) {
-  // The detail of a timeout recommends ?timeout=, which does not extend looking_time.
+  // The detail of a timeout recommends a longer one, which does not extend looking_time.
   const std::string cause =
       failure.code == kv::FailureCode::timeout ? "the search timed out" : failure.detail;
   return {ErrorCode::busy, "cannot determine whether " + bucket +
@@ -263,13 +265,6 @@ Task<HttpResponse> plan_bucket(const Call& call, cluster::BucketEdit set,
                           bucket_plan_json(*state, set.name, set.properties, *plan, sizes));
 }
 
-Checked<bool> wants_plan(const Call& call) {
-  bool dry_run = false;
-  if (const std::string* const flag = query_value(call, "dry_run"))
-    if (auto problem = api::read_flag("dry_run", *flag, dry_run)) return *std::move(problem);
-  return dry_run;
-}
-
 /// The risks to future writes: those of the edit's `durability` and `w` alone.
 std::vector<std::string> write_risks(const Services& with, cluster::BucketEdit edit) {
   const cluster::BucketProperties wanted =
@@ -307,6 +302,10 @@ Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method
       call.request.body.view(), *before, edit.restore != 0 ? std::string() : edit.name, method);
   if (!wanted) co_return wanted.error();
   edit.properties = std::move(wanted->properties);
+  if (!call.caller.route()->path.starts_with("/v1/backup/"))  // a restore repeats an earlier choice
+    if (auto problem = settle_scope(call.request.body.view(), *before,
+                                    cluster::bucket(*before, edit.name), edit.properties))
+      co_return *std::move(problem);
   std::vector<std::string> risks = risks_of(with, edit);
   const bool may_be_empty = !risks.empty() && !is_strong_bucket(with, edit.name) &&
                             silent_nodes(with, edit.name, *with.administration.liveness()).empty();
@@ -315,7 +314,7 @@ Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method
     if (may_be_empty) co_await drop_risks_if_empty(call, risks, wanted->warnings);
     co_return *warnings_response(call, risks);
   }
-  const Checked<bool> dry_run = wants_plan(call);
+  const Checked<bool> dry_run = wants_flag(call, "dry_run");
   if (!dry_run) co_return dry_run.error();
   if (*dry_run) co_return co_await plan_bucket(call, std::move(edit), risks);
   const bool creates = !cluster::is_configured(*with.administration.state(), edit.name) ||
@@ -331,6 +330,31 @@ Task<Checked<HttpResponse>> configure_bucket(const Call& call, EditMethod method
       json_response(call.asked, bucket_json(*state, call.name.bucket), creates ? 201 : 200), risks);
 }
 
+/// Before `change` first spreads the defaults over several regions, gives its scope to the
+/// configured buckets that will follow them. While those are in one region, it has no effect.
+Task<Status> pass_on_scope(const Call& call, cluster::SetDefaults change) {
+  const auto state = call.services.administration.state();
+  const cluster::Scope scope = change.properties.scope;
+  if (scope_of_followers(*state) || change.properties.regions.size() < 2 ||
+      scope == cluster::Scope::local)
+    co_return Status();
+  cluster::State trial = *state;
+  if (const auto tried = cluster::apply(trial, {change, {}}); !tried) co_return tried.error();
+  for (const auto& [name, bucket] : state->buckets) {
+    if (bucket.dropped || bucket.properties.scope != cluster::Scope::local ||
+        !cluster::takes_values(bucket.properties) ||
+        !cluster::follows_defaults(bucket.properties, state->defaults))
+      continue;
+    cluster::BucketEdit edit{.name = name,
+                             .properties = bucket.properties,
+                             .basis = cluster::bucket_basis(*state, name)};
+    edit.properties.scope = scope;
+    const Status edited = co_await edit_bucket(call, std::move(edit));
+    if (!edited) co_return edited;
+  }
+  co_return Status();
+}
+
 Task<Checked<HttpResponse>> configure_defaults(const Call& call, EditMethod /*method*/,
                                                bool /*overwrites*/) {
   const auto state = call.services.administration.state();
@@ -339,10 +363,12 @@ Task<Checked<HttpResponse>> configure_defaults(const Call& call, EditMethod /*me
   cluster::CommandBody command = cluster::SetDefaults{*wanted, cluster::defaults_basis(*state)};
   const std::vector<std::string> risks = risks_of(call.services, command);
   if (wants_warnings(call)) co_return *warnings_response(call, risks);
-  const Checked<bool> dry_run = wants_plan(call);
+  const Checked<bool> dry_run = wants_flag(call, "dry_run");
   if (!dry_run) co_return dry_run.error();
   cluster::BucketEdit edit{.properties = *std::move(wanted)};
   if (*dry_run) co_return co_await plan_bucket(call, std::move(edit), risks);
+  const Status passed_on = co_await pass_on_scope(call, std::get<cluster::SetDefaults>(command));
+  if (!passed_on) co_return bucket_change_problem(passed_on.error());
   const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
   if (!applied) co_return bucket_change_problem(applied.error());
   co_return with_warnings(get_buckets(call), risks);
@@ -396,6 +422,11 @@ Task<HttpResponse> delete_bucket(Call call) {
   if (!keeps)
     co_return problem_response(Problem(400, "bad_parameter", "keep must be \"properties\""),
                                call.asked);
+  const Checked<bool> ignores = wants_flag(call, "ignore_unreachable");
+  if (!ignores) co_return problem_response(ignores.error(), call.asked);
+  if (!*ignores && !wants_warnings(call))
+    if (const auto problem = co_await problem_with_silent_quorum(call))
+      co_return problem_response(*problem, call.asked);
   if (*keeps) co_return co_await truncate_bucket(std::move(call));
   cluster::BucketEdit edit{cluster::BucketEdit::Kind::drop, call.name.bucket};
   std::vector<std::string> risks = risks_of(call.services, edit);

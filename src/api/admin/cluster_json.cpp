@@ -443,8 +443,7 @@ std::string incoming_json(const State& state, const std::vector<cluster::Incomin
   return dump_json(Json{{"incoming", incoming_entry(state, incoming)}, {"shards", streams}});
 }
 
-std::string outage_json(const ClusterLook& look, const std::set<NodeId>& down) {
-  const State& state = *look.state;
+Json outage_json(const State& state, WallTime as_of, const std::set<NodeId>& down) {
   Json by_n = Json::array();
   for (const cluster::Outage& outage : cluster::outages(state, down)) {
     by_n.push_back(
@@ -462,14 +461,14 @@ std::string outage_json(const ClusterLook& look, const std::set<NodeId>& down) {
   Json unavailable = Json::array();
   for (const cluster::ShardName& name : shards.unavailable)
     unavailable.push_back({{"bucket", name.bucket}, {"shard", name.shard}});
-  return dump_json(Json{{"epoch", state.epoch},
-                        {"as_of", rfc3339(look.wall)},
-                        {"down", node_names(state, down)},
-                        {"arcs", state.arc_count()},
-                        {"by_n", std::move(by_n)},
-                        {"shards", shards.shards},
-                        {"weakened_shards", shards.weakened},
-                        {"unavailable_shards", std::move(unavailable)}});
+  return Json{{"epoch", state.epoch},
+              {"as_of", rfc3339(as_of)},
+              {"down", node_names(state, down)},
+              {"arcs", state.arc_count()},
+              {"by_n", std::move(by_n)},
+              {"shards", shards.shards},
+              {"weakened_shards", shards.weakened},
+              {"unavailable_shards", std::move(unavailable)}};
 }
 
 std::string doubling_json(const State& state, std::uint32_t arcs_after) {

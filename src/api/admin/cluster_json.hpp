@@ -5,6 +5,7 @@
 
 #include "api/admin/shard_sizes.hpp"
 #include "api/http/json.hpp"
+#include "api/http/json_parts.hpp"
 #include "cluster/administration.hpp"
 #include "cluster/planning/shard_moves.hpp"
 #include "runtime/clock.hpp"
@@ -49,7 +50,7 @@ std::string incoming_json(const cluster::State& state,
                           const strong::Report& shards = {});
 
 /// What keys with each N could still do while `down` are.
-std::string outage_json(const ClusterLook& look, const std::set<NodeId>& down);
+Json outage_json(const cluster::State& state, WallTime as_of, const std::set<NodeId>& down);
 
 /// What doubling the arcs would do: {"arcs","arcs_after","nodes"}
 std::string doubling_json(const cluster::State& state, std::uint32_t arcs_after);

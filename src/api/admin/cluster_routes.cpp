@@ -5,6 +5,7 @@
 #include "api/admin/region_plan_json.hpp"
 #include "api/admin/risks_json.hpp"
 #include "api/admin/shard_sizes.hpp"
+#include "api/admin/what_if_plan.hpp"
 #include "api/http/authorize.hpp"
 #include "api/http/routes.hpp"
 #include "cluster/apply/apply.hpp"
@@ -188,17 +189,12 @@ Task<HttpResponse> double_arcs(Call call) {
   return carry_out(cluster::CommandBody(doubling->command), std::move(call));
 }
 
-Task<HttpResponse> ask_what_if(Call call) {
+Task<HttpResponse> plan_what_if(Call call, std::shared_ptr<const cluster::State> present,
+                                WhatIf question) {
   const Services& with = call.services;
-  const ClusterLook look = look_at(with);
-  const Checked<WhatIf> question = parse_what_if(call.request.body.view(), *look.state);
-  if (!question) co_return problem_response(question.error(), call.asked);
-  if (const std::optional<cluster::RegionId> region = question->lost_region)
-    co_return co_await try_losing(call, look.state, *region);
-  if (!question->down.empty())
-    co_return json_response(call.asked, outage_json(look, question->down));
+  if (question.lost_region) co_return co_await try_losing(call, present, *question.lost_region);
   Result<cluster::State> imagined =
-      imagine(*look.state, question->join, question->leave, question->join_regions);
+      imagine(*present, question.join, question.leave, question.join_regions);
   if (!imagined) co_return problem_response(problem_of(imagined.error(), false), call.asked);
   const auto state = std::make_shared<const cluster::State>(*std::move(imagined));
   cluster::Administration::Planner planner = [state](const cluster::PlanKnowledge& known) {

@@ -5,11 +5,14 @@
 #include "api/http/authorize.hpp"
 #include "cluster/apply/apply.hpp"
 #include "cluster/state/follower.hpp"
+#include "cluster/state/holder_sets.hpp"
 #include "kv/flow/epochs.hpp"
 #include "runtime/backup_changes.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/follower_wait.hpp"
 #include "strong/admin.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
@@ -25,12 +28,18 @@ constexpr Duration write_stop_time = 2 * follower_poll_interval;
 constexpr Duration write_stop_step_time = std::chrono::seconds(2);
 constexpr Duration write_stop_poll = std::chrono::milliseconds(20);
 
+constexpr Duration roll_call_time = std::chrono::seconds(3);
+
+bool is_locked_whole(const cluster::State& state, const std::string& bucket) {
+  return state.restore_locks.contains(bucket) &&
+         cluster::lock_of_key(state.restore_locks.at(bucket), "") != nullptr;
+}
+
 /// A restore that has locked the bucket waits for the follower itself.
 bool needs_write_stop(const cluster::State& state, const std::string& bucket,
                       cluster::CommandBody removal) {
   if (!state.follower || cluster::bucket(state, bucket).history_seconds == 0 ||
-      (state.restore_locks.contains(bucket) &&
-       cluster::lock_of_key(state.restore_locks.at(bucket), "") != nullptr))
+      is_locked_whole(state, bucket))
     return false;
   cluster::State trial = state;
   return cluster::apply(trial, {std::move(removal), {}}).has_value();
@@ -79,6 +88,34 @@ Task<std::optional<FollowerWait>> drain_writes(const Call& call, Epoch hold, Ins
 }
 
 }  // namespace
+
+Task<std::optional<Problem>> problem_with_silent_quorum(const Call& call) {
+  const Services& with = call.services;
+  const std::string& bucket = call.name.bucket;
+  const auto state = with.administration.state();
+  // A restore has made this decision when it took the lock.
+  if (state->strong.contains(bucket) || is_locked_whole(*state, bucket)) co_return std::nullopt;
+  // The failure detector lags, so the nodes are asked.
+  const std::set<NodeId> answered =
+      co_await with.strong_admin.drain(0, with.clock.now() + roll_call_time);
+  const auto is_present = [&](NodeId node) {
+    return node == with.self || (answered.contains(node) && with.reachable(node));
+  };
+  std::set<NodeId> silent;
+  for (const auto& [id, member] : state->members)
+    if (!member.lost && !is_present(id)) silent.insert(id);
+  const auto view = with.metadata.view();
+  if (!cluster::can_acknowledge_alone(*view, bucket, silent) &&
+      !cluster::can_read_alone(*view, bucket, silent))
+    co_return std::nullopt;
+  co_return Problem(
+      409, "busy",
+      fmt::format("nothing was deleted, because nodes that do not answer ({}) could still serve "
+                  "bucket {}, and the writes that they accept would be lost: reconnect them, "
+                  "declare them lost, or if they are down pass --ignore-unreachable "
+                  "(ignore_unreachable=1)",
+                  fmt::join(absent_holders(*state, bucket, is_present), ", "), bucket));
+}
 
 Task<WriteStop> stop_writes(const Call& call, cluster::CommandBody removal) {
   const Services& with = call.services;

@@ -100,6 +100,7 @@ Checked<std::optional<cluster::BucketProperties>> parse_conversion(std::string_v
   }
   if (const Status able = cluster::check_convertible(source, target); !able)
     return problem_of(able.error(), false);
+  if (auto problem = settle_scope(changes, state, source, target)) return *std::move(problem);
   if (cluster::needs_conversion(source, target)) return Target(std::move(target));
   if (running != nullptr) return Problem(422, "refused", cluster::converting_text(bucket));
   if (settable_properties(state, bucket, source) == settable_properties(state, bucket, target))

@@ -142,4 +142,12 @@ bool prefers(std::string_view prefer, std::string_view preference) {
   return false;
 }
 
+std::optional<std::string_view> preference_value(std::string_view prefer, std::string_view name) {
+  while (!prefer.empty()) {
+    std::string_view item = next_item(prefer), value = next_item(item, ';');
+    if (same_ignoring_case(next_item(value, '='), name)) return trimmed(value);
+  }
+  return std::nullopt;
+}
+
 }  // namespace ouro::api

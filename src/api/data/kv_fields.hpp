@@ -63,5 +63,7 @@ bool accepts(std::string_view accept, std::string_view type);
 
 /// True when `prefer` has `preference`, such as "return=representation".
 bool prefers(std::string_view prefer, std::string_view preference);
+/// The value of a preference such as "fallback-ttl=60"; nothing if `prefer` lacks it.
+std::optional<std::string_view> preference_value(std::string_view prefer, std::string_view name);
 
 }  // namespace ouro::api

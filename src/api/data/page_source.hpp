@@ -69,8 +69,8 @@ std::optional<Problem> problem_with_shard_list(const Call& call);
 /// For a `siblings` or `lww` bucket. With `only_siblings`, of the keys that have several values.
 std::unique_ptr<PageSource> replica_pages(const Services& services, kv::List list,
                                           bool only_siblings);
-/// For a strong bucket. With `snapshot`, all pages show one cut.
+/// For a strong bucket. With `snapshot`, all pages show one cut. `durable` is as in strong::List.
 std::unique_ptr<PageSource> shard_pages(const Services& services, const kv::List& list,
-                                        bool snapshot);
+                                        bool snapshot, bool durable);
 
 }  // namespace ouro::api

@@ -32,7 +32,7 @@ class QueryPages final : public PageSource {
     query.list.limit = request.limit;
     query.list.deadline = request.deadline;
     Checked<kv::QueryPage> page = co_await run(std::move(query), request.memory);
-    if (!page) co_return page.error();
+    if (!page) co_return with_remedy(page.error());
     std::string text = request.lines ? match_lines(*page) : query_page_json(*page, *query_.body);
     const bool more = !page->cursor.empty();
     const kv::Journey journey{.read_pool = page->waited};
@@ -42,6 +42,13 @@ class QueryPages final : public PageSource {
   }
 
  private:
+  Problem with_remedy(Problem problem) const {
+    if (snapshot_ && query_.body->aggregation && problem.code == "cursor_too_old")
+      problem.detail +=
+          ", or do without a snapshot: pass snapshot=0, or --no-snapshot to ouro query";
+    return problem;
+  }
+
   Task<Checked<kv::QueryPage>> run(kv::IndexQuery query, Reservation* memory) const {
     const bool may_scan = query.index.empty();
     if (strong_ && !may_scan) {

@@ -22,14 +22,16 @@ Checked<OpenedList> open_query(const Call& call) {
                                       {"where", "prefix", "reverse", "limit", "cursor", "fields",
                                        "count", "sum", "min", "max", "group_by"}))
     return *std::move(problem);
-  const Checked<bool> snapshot = wants_flag(call, "snapshot");
+  kv::Outcome<kv::QueryBody> query = kv::query_from_tree(tree);
+  if (!query) return problem_of(query.error());
+  const bool is_strong = is_strong_bucket(call.services, call.name.bucket);
+  // Without one, a total could include half of a transaction.
+  const Checked<bool> snapshot = wants_flag(call, "snapshot", is_strong && query->aggregation);
   if (!snapshot) return snapshot.error();
-  if (*snapshot || is_strong_bucket(call.services, call.name.bucket))
+  if (*snapshot || is_strong)
     if (auto problem = problem_with_shard_list(call)) return *std::move(problem);
   Checked<kv::List> list = read_list(call);
   if (!list) return list.error();
-  kv::Outcome<kv::QueryBody> query = kv::query_from_tree(tree);
-  if (!query) return problem_of(query.error());
   const std::string keys = ShardQuery(call.services, call.name).key_prefix(query->prefix);
   for (const Verb verb : {Verb::list, Verb::read})
     if (auto denied = check_range(call, verb, list->bucket, keys)) return *std::move(denied);

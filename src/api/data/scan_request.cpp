@@ -43,8 +43,7 @@ bool wants_lines(const HttpHead& head) {
   return asks_for_media(joined_field(head, "Accept"), "application/x-ndjson", "application/json");
 }
 
-Checked<bool> wants_flag(const Call& call, std::string_view flag) {
-  bool wanted = false;
+Checked<bool> wants_flag(const Call& call, std::string_view flag, bool wanted) {
   for (const auto& [name, value] : call.query)
     if (name == flag)
       if (auto problem = read_flag(name, value, wanted)) return *std::move(problem);

@@ -11,8 +11,9 @@ namespace ouro::api {
 /// query. Problem bad_parameter names the one that is out of range.
 Checked<kv::List> read_list(const Call& call);
 
-/// A parameter that is 0 or 1, such as `snapshot`. Problem: bad_parameter.
-Checked<bool> wants_flag(const Call& call, std::string_view flag);
+/// A parameter that is 0 or 1, such as `snapshot`; `wanted` if it is absent. Problem:
+/// bad_parameter.
+Checked<bool> wants_flag(const Call& call, std::string_view flag, bool wanted = false);
 
 /// Whether the client prefers one stream of lines to pages.
 bool wants_lines(const HttpHead& head);

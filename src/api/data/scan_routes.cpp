@@ -1,5 +1,6 @@
 // Lists of a bucket's keys.
 #include "api/data/empty_result.hpp"
+#include "api/data/kv_fields.hpp"
 #include "api/data/page_source.hpp"
 #include "api/data/scan_json.hpp"
 #include "api/data/scan_request.hpp"
@@ -179,7 +180,8 @@ Checked<OpenedList> open_list(const Call& call) {
   if (auto denied = authorize_list(call, *list, *snapshot)) return *std::move(denied);
   PageRequest first{std::move(list->cursor), list->limit, list->deadline,
                     wants_lines(call.request.head)};
-  return OpenedList{is_strong ? shard_pages(call.services, *list, *snapshot)
+  const bool durable = prefers(call.request.head.field("Prefer"), "durable-snapshot");
+  return OpenedList{is_strong ? shard_pages(call.services, *list, *snapshot, durable)
                               : replica_pages(call.services, *std::move(list), *siblings),
                     std::move(first), has_limit(call.query)};
 }

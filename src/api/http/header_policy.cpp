@@ -1,5 +1,6 @@
 #include "api/http/header_policy.hpp"
 
+#include "api/http/aws_response.hpp"
 #include "api/http/route.hpp"
 #include "api/http/text.hpp"
 #include "cluster/state/access_rules.hpp"
@@ -100,6 +101,20 @@ Problem header_refusal(const Route& route, const RestrictedHeader& header) {
               ", so nothing was done: send the request without it"};
 }
 
+bool is_own_header(std::string_view name) { return header_matches("Ouro-*", name); }
+
+/// Includes the headers of responses, which a client may copy from a read to a write.
+bool is_api_header(std::string_view name) {
+  static constexpr auto names = std::to_array<std::string_view>(
+      {"Ouro-Context",   "Ouro-TTL",    "Ouro-Cluster",       "Ouro-Retry",  "Ouro-Type",
+       "Ouro-Meta-*",    "Ouro-Lease",  backup_format_header, "Ouro-Access", "Ouro-Epoch",
+       "Ouro-Expires",   "Ouro-Fence",  "Ouro-May-Return",    "Ouro-Missed", "Ouro-Missing-Meta",
+       "Ouro-Primaries", "Ouro-Region", "Ouro-Replicas",      "Ouro-Routes", "Ouro-Siblings",
+       "Ouro-Time",      "Ouro-Warning"});
+  return std::ranges::any_of(
+      names, [name](std::string_view pattern) { return header_matches(pattern, name); });
+}
+
 /// `name` begins with "Ouro-". On the routes of one key, the table of options warns of the rest.
 bool reads_own_header(const Route& route, std::string_view name) {
   const auto is = [name](std::string_view pattern) { return header_matches(pattern, name); };
@@ -131,10 +146,24 @@ std::optional<Problem> problem_with_headers(const HttpHead& head, const Route& r
   return std::nullopt;
 }
 
+bool is_write(const HttpHead& head, const Route& route) {
+  if (route.method == HttpMethod::get) return false;
+  return route.protocol == Protocol::dynamodb ? !is_aws_read(head) : !route.permission.only_reads;
+}
+
+std::optional<Problem> problem_with_unknown_header(const HttpHead& head) {
+  for (const auto& [name, value] : head.fields)
+    if (is_own_header(name) && !is_api_header(name))
+      return Problem(400, "unsupported_field",
+                     std::string(std::string_view(name).substr(0, 80)) +
+                         " is not a header of this API, so nothing was done: correct its name, or "
+                         "begin it with Ouro-Meta- to store it with the value");
+  return std::nullopt;
+}
+
 std::string_view ignored_header(const HttpHead& head, const Route& route) {
   for (const auto& [name, value] : head.fields)
-    if (same_ignoring_case(name.substr(0, 5), "Ouro-") && !reads_own_header(route, name))
-      return name;
+    if (is_own_header(name) && !reads_own_header(route, name)) return name;
   return {};
 }
 

@@ -38,6 +38,13 @@ std::span<const RestrictedHeader> restricted_headers();
 /// Problems (400): cas_needs_strong for a condition on a write of a key, else unsupported_field.
 std::optional<Problem> problem_with_headers(const HttpHead& head, const Route& route);
 
+/// Whether a request to the route can change data or the cluster.
+bool is_write(const HttpHead& head, const Route& route);
+
+/// For a write. Problem unsupported_field if a header begins with "Ouro-" and the API has none of
+/// that name: it is probably misspelled.
+std::optional<Problem> problem_with_unknown_header(const HttpHead& head);
+
 /// The name of the first header that begins with "Ouro-" and that the route ignores; empty if there
 /// is none.
 std::string_view ignored_header(const HttpHead& head, const Route& route);

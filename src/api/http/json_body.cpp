@@ -59,23 +59,40 @@ std::optional<Problem> problem_with_dry_run(std::string_view body) {
   return problem;
 }
 
-std::optional<std::string> patch_warning(std::string_view patch) {
-  // Not every name with a dollar sign: "$schema" and "$ref" are common in documents.
+std::optional<Problem> problem_with_operator(std::string_view patch) {
+  // Not every name with a dollar sign: "$schema", "$ref" and "$oid" are common in documents.
   static constexpr auto operators = std::to_array<std::string_view>(
-      {"$set", "$unset", "$inc", "$mul", "$min", "$max", "$push", "$pull", "$pop", "$addToSet",
-       "$rename", "$setOnInsert", "$currentDate"});
-  constexpr std::size_t none = std::string_view::npos;
-  if (patch.find('.') == none && patch.find('$') == none) return std::nullopt;
+      {"$set", "$unset", "$inc", "$mul", "$min", "$max", "$push", "$pull", "$pullAll", "$pop",
+       "$addToSet", "$rename", "$setOnInsert", "$currentDate", "$bit"});
+  if (!patch.contains("\"$") && !patch.contains("\"\\u0024")) return std::nullopt;
+  JsonTree tree;
+  if (parse_json_body(tree, patch, {patch.size()})) return std::nullopt;  // validated when applied
+  std::optional<Problem> problem;
+  std::string buffer;
+  tree.for_each_child(JsonTree::root, [&](JsonTree::Node member) {
+    const std::string_view name = tree.name(member, buffer);
+    // Null removes a field of that name, which a PUT may have stored.
+    if (!problem && tree.text(member) != "null" && std::ranges::contains(operators, name))
+      problem = Problem(400, "bad_body",
+                        quoted_start(name) +
+                            R"( is an operator of MongoDB, so nothing was done: a merge patch )"
+                            R"(sets a field with {"a":1}, and removes one with {"a":null})");
+  });
+  return problem;
+}
+
+std::optional<std::string> patch_warning(std::string_view patch) {
+  if (!patch.contains('.')) return std::nullopt;
   JsonTree tree;
   if (parse_json_body(tree, patch, {})) return std::nullopt;  // validated when it is applied
   std::optional<std::string> warning;
   std::string buffer;
   tree.for_each_child(JsonTree::root, [&](JsonTree::Node member) {
     const std::string_view name = tree.name(member, buffer);
-    if (!warning && (name.find('.') != none || std::ranges::count(operators, name) > 0))
+    if (!warning && name.contains('.'))
       warning = quoted_start(name) +
-                R"( is taken literally as the name of a field: a merge patch has no operators )"
-                R"(or paths, and sets a nested field with {"a":{"b":1}})";
+                R"( is taken literally as the name of a field: a merge patch has no paths, and )"
+                R"(sets a nested field with {"a":{"b":1}})";
   });
   return warning;
 }

@@ -41,8 +41,11 @@ RequestedMode requested_mode(std::string_view name, std::string_view value);
 /// For a route that ignores its body. Problem bad_body if that asks for a dry run.
 std::optional<Problem> problem_with_dry_run(std::string_view body);
 
-/// Warns of a merge patch that looks like an update of MongoDB: at its top level, it has an
-/// operator such as "$set", or a dotted name.
+/// Problem bad_body for a merge patch with an update operator of MongoDB, such as "$set", at its
+/// top level.
+std::optional<Problem> problem_with_operator(std::string_view patch);
+
+/// Warns of a merge patch with a dotted name at its top level, which may be meant as a path.
 std::optional<std::string> patch_warning(std::string_view patch);
 
 }  // namespace ouro::api

@@ -1,6 +1,6 @@
 #include "api/http/read_only.hpp"
 
-#include "api/http/aws_response.hpp"
+#include "api/http/header_policy.hpp"
 #include "api/http/router.hpp"
 #include "runtime/coroutine.hpp"
 #include "runtime/http_deferral.hpp"
@@ -13,8 +13,7 @@ namespace {
 bool only_asks(const HttpHead& head) {
   if (head.method == HttpMethod::get || head.method == HttpMethod::head) return true;
   const Route* const route = route_of(head.method, head.target);
-  if (route == nullptr) return false;
-  return route->protocol == Protocol::dynamodb ? is_aws_read(head) : route->permission.only_reads;
+  return route != nullptr && !is_write(head, *route);
 }
 
 void mark_read_only(HttpResponse& response) { response.set("Ouro-Access", "read"); }

@@ -116,6 +116,8 @@ Task<HttpResponse> put_autopilot(Call call);
 Task<HttpResponse> unmark_autopilot(Call call);
 Task<HttpResponse> admit_member(Call call);
 Task<HttpResponse> retire_members(Call call);
+
+// what_if_route.cpp
 Task<HttpResponse> ask_what_if(Call call);
 
 // hints_routes.cpp

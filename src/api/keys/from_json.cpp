@@ -46,8 +46,6 @@ class OperationReader {
       request_.fields.content_type = "application/json";
     if (request_.verb != KeyVerb::get && bad_meta_) note(std::move(bad_meta_));
     note(finish_fields(request_.fields));
-    if (keys_ > 1 || values_ > 1)
-      request_.warnings.emplace_back("the key or the value is given twice: the last one was used");
   }
 
   void fail(std::string detail) { fail(Problem(400, "bad_operation", std::move(detail))); }
@@ -114,13 +112,15 @@ class OperationReader {
   }
 
   void set_key(std::string_view key) {
-    ++keys_;
+    if (key.empty()) return;  // as a serializer writes an unset field
+    if (!request_.name.key.empty()) return fail("the key is given twice");
     if (key.size() > operation_text_max) return fail(key_too_long(key.size()));
     request_.name.key = key;
   }
 
   void set_value(std::string_view text) {
-    ++values_;
+    if (text.empty()) return;
+    if (!request_.value.empty()) return fail("the value is given twice");
     request_.value =
         text.data() == decoded_.data()
             ? SharedBytes(std::exchange(decoded_, {}))
@@ -183,7 +183,6 @@ class OperationReader {
   std::string name_buffer_, decoded_;
   std::optional<Problem> bad_meta_;  // matters only to writes, and "op" may come last
   bool has_verb_ = false, has_json_value_ = false;
-  unsigned keys_ = 0, values_ = 0;
 };
 
 /// Whether an operation or a transaction has a member of that name.

@@ -11,9 +11,16 @@ namespace {
 
 std::optional<Problem> decode_ttl(KeyRequest& request) {
   constexpr std::uint64_t seconds_max = std::uint64_t{100} * 365 * 86'400;
-  if (request.fields.ttl.data() == nullptr || request.keeps_ttl()) return std::nullopt;
-  request.ttl_seconds = parse_integer<std::uint64_t>(request.fields.ttl);
+  if (request.fields.ttl.data() == nullptr) return std::nullopt;
+  // Beside keep, a TTL applies if the key has expired or was deleted since the client read it.
+  const std::optional<std::string_view> seconds =
+      request.keeps_ttl() ? preference_value(request.fields.prefer, "fallback-ttl")
+                          : request.fields.ttl;
+  if (!seconds) return std::nullopt;
+  request.ttl_seconds = parse_integer<std::uint64_t>(*seconds);
   if (request.ttl_seconds && *request.ttl_seconds <= seconds_max) return std::nullopt;
+  if (request.keeps_ttl())
+    return Problem(400, "bad_ttl", "fallback-ttl must be a number of seconds up to 100 years");
   return Problem(400, "bad_ttl",
                  "Ouro-TTL must be a number of seconds up to 100 years, 0 for no expiry, or keep");
 }
@@ -23,7 +30,7 @@ std::optional<Problem> decode_patch(KeyRequest& request) {
     if (auto problem = read_flag("renew", *flag, request.renew)) return problem;
   if (request.renew && request.keeps_ttl())
     return Problem(400, "bad_ttl", "renew sets a new TTL, so the TTL cannot be keep");
-  return std::nullopt;
+  return problem_with_operator(request.value);
 }
 
 std::optional<Problem> decode_add(KeyRequest& request) {

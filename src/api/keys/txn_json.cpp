@@ -70,6 +70,21 @@ std::optional<strong::TxnRange> read_txn_range(JsonReader& reader, bool has_key)
   return range;
 }
 
+/// A prefix that was left empty by mistake must not empty the bucket, so that takes "all".
+std::optional<strong::TxnRange> read_deleted_range(JsonReader& reader, bool has_key) {
+  std::optional<strong::TxnRange> range = read_txn_range(reader, has_key);
+  const bool is_bounded =
+      range && !(range->prefix.empty() && range->start.empty() && range->end.empty());
+  if (reader.flag("all")) {
+    if (has_key || is_bounded) reader.fail(R"("all" excludes "key", "prefix", "start" and "end")");
+    return strong::TxnRange();
+  }
+  if (range && !is_bounded)
+    reader.fail(
+        R"("prefix", "start" and "end" are all empty: to delete every key, say "all":true)");
+  return range;
+}
+
 bool fits_in_header(std::string_view text) {
   return std::ranges::none_of(text,
                               [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; });
@@ -263,21 +278,24 @@ Checked<strong::Operation> read_txn_operation(const JsonTree& tree, JsonTree::No
   if (kind == txn_kinds.size())
     return Problem(400, "bad_body", "\"op\" must be get, put, append, add, patch or delete");
   TxnMembers shared;
+  std::string_view repeated;
   JsonReader reader(tree, item, [&](std::string_view name, JsonTree::Node member) {
     const auto* const row = std::ranges::find_if(
         txn_members, [name](const TxnMember& each) { return name == each.name; });
     if (row == txn_members.end() || !row->kinds.at(kind)) return false;
-    shared[row->name] = member;
+    const bool is_first = shared.insert_or_assign(row->name, member).second;
+    if (!is_first && (name.starts_with("key") || name.starts_with("value"))) repeated = row->name;
     return true;
   });
   reader.has("op");
+  if (!repeated.empty()) reader.fail(quoted_start(repeated) + " is given twice");
   strong::Operation operation = decode_as_batch(tree, checked_members(tree, shared, kind, reader),
                                                 txn_verbs.at(kind), reader);
   operation.kind = static_cast<TxnKind>(kind);
   if (operation.kind == TxnKind::append) operation.keep_ttl = false;  // it keeps the expiry anyway
-  if (operation.kind == TxnKind::get || operation.kind == TxnKind::remove)
-    operation.range =
-        read_txn_range(reader, shared.contains("key") || shared.contains("key_base64"));
+  const bool has_key = shared.contains("key") || shared.contains("key_base64");
+  if (operation.kind == TxnKind::get) operation.range = read_txn_range(reader, has_key);
+  if (operation.kind == TxnKind::remove) operation.range = read_deleted_range(reader, has_key);
   if (operation.range && operation.kind == TxnKind::get)
     operation.keys_only = reader.flag("keys_only");
   if (operation.kind == TxnKind::put) {

@@ -57,16 +57,14 @@ void put_txn_result(std::string& out, const strong::OperationResult& result) {
   out += '}';
 }
 
-/// If a value is not UTF-8, "meta_base64" has the metadata in its stored form, as in an export.
+/// If "meta" cannot show it exactly, "meta_base64" has the stored form, as in an export.
 void put_snapshot_meta(std::string& out, std::string_view meta) {
-  const Json items = meta_json(meta);
-  const bool is_text = std::ranges::all_of(read_meta(meta), [](const MetaItem& item) {
-    return !item.is_users() || is_utf8(item.value);
-  });
-  if (items.empty()) return;
-  put_json_name(out, "meta");
-  out += items.dump(-1, ' ', false, Json::error_handler_t::replace);
-  if (!is_text) put_json_bytes(out, "meta_base64", encode_base64(meta, Base64::standard));
+  if (const Json items = meta_json(meta); !items.empty()) {
+    put_json_name(out, "meta");
+    out += items.dump(-1, ' ', false, Json::error_handler_t::replace);
+  }
+  if (!fits_json_object(meta))
+    put_json_bytes(out, "meta_base64", encode_base64(meta, Base64::standard));
 }
 
 void put_strong_item(std::string& out, const strong::Listed& listed, const strong::List& list,

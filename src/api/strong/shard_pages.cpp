@@ -13,12 +13,14 @@ namespace {
 
 class ShardPages final : public PageSource {
  public:
-  ShardPages(const Services& services, const kv::List& list, bool snapshot)
+  ShardPages(const Services& services, const kv::List& list, bool snapshot, bool durable)
       : service_(services.strong),
         clock_(services.clock),
         bucket_(list.bucket),
         list_{list.prefix, list.start, list.end, list.limit,
-              list.values, snapshot,   {},       list.reverse} {}
+              list.values, snapshot,   {},       list.reverse} {
+    list_.durable = snapshot && durable;
+  }
 
   Task<Checked<EncodedPage>> read(PageRequest request) override {
     list_.cursor = std::move(request.cursor);
@@ -68,8 +70,8 @@ std::optional<Problem> problem_with_shard_list(const Call& call) {
 }
 
 std::unique_ptr<PageSource> shard_pages(const Services& services, const kv::List& list,
-                                        bool snapshot) {
-  return std::make_unique<ShardPages>(services, list, snapshot);
+                                        bool snapshot, bool durable) {
+  return std::make_unique<ShardPages>(services, list, snapshot, durable);
 }
 
 }  // namespace ouro::api

@@ -1,6 +1,7 @@
 #include "api/strong/update_json.hpp"
 
 #include "api/data/query_json.hpp"
+#include "api/http/json_body.hpp"
 #include "api/http/json_text.hpp"
 #include "api/strong/request_json.hpp"
 #include "base/text.hpp"
@@ -25,6 +26,7 @@ Checked<UpdateRequest> parse_update(std::string_view body) {
     return Problem(400, "bad_body", R"(an update needs either "patch":{...} or "delete":true)");
   if (!patch.empty()) {
     if (auto problem = problem_with_patch(patch)) return *std::move(problem);
+    if (auto problem = problem_with_operator(patch)) return *std::move(problem);
     request.patch = SharedBytes(std::move(patch));
   }
   request.limit = parse_integer<std::size_t>(member("limit", "1")).value_or(0);

@@ -20,6 +20,12 @@ std::string setting_command(const std::string& name, const std::string& setting)
   return shell_command(with_operands({"ouro", "bucket", "set"}, {name, setting}));
 }
 
+/// A second region needs a scope. `global` keeps the guarantees that one region has.
+std::string scope_setting(const BucketProperties& bucket) {
+  const bool is_open = bucket.conflicts != Conflicts::strong && bucket.scope == Scope::local;
+  return is_open ? " scope=global" : "";
+}
+
 class Survey {
  public:
   explicit Survey(const State& state) : state_(state) {
@@ -39,7 +45,8 @@ class Survey {
       note(Weakness::two_voters, {}, name, setting_command(name, three_replicas(bucket)));
     if (layout.size() == 1 && nodes_.size() > 1)
       note(Weakness::one_region, layout.front().region, name,
-           setting_command(name, "regions=" + layout_text(state_, with_second_region(bucket))));
+           setting_command(name, "regions=" + layout_text(state_, with_second_region(bucket))) +
+               scope_setting(bucket));
     for (const RegionReplicas& part : bucket.regions)
       if (const auto count = nodes_.find(part.region);
           count != nodes_.end() && count->second < part.n)

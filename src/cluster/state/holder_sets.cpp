@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace ouro::cluster {
@@ -93,6 +94,22 @@ bool can_acknowledge_alone(const View& view, std::string_view bucket,
         return true;
     }
   }
+  return false;
+}
+
+bool can_read_alone(const View& view, std::string_view bucket, const std::set<NodeId>& nodes) {
+  const auto is_met = [&nodes](const QuorumList& list) {
+    const auto is_among = [&nodes](NodeId node) { return nodes.contains(node); };
+    return std::cmp_greater_equal(std::ranges::count_if(list.replicas, is_among), list.votes);
+  };
+  std::set<RegionId> origins;
+  for (const NodeId node : nodes) origins.insert(view.region_of(node));
+  for (const RegionId origin : origins)
+    for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc) {
+      const Quorums quorums =
+          resolve_quorums(view, placement_of(view, bucket, arc), {.origin = origin});
+      if (std::ranges::all_of(quorums.lists, is_met)) return true;
+    }
   return false;
 }
 

@@ -32,6 +32,9 @@ bool may_hide_write(const View& view, NodeId replica, const std::set<NodeId>& si
 bool can_acknowledge_alone(const View& view, std::string_view bucket,
                            const std::set<NodeId>& nodes);
 
+/// Whether `nodes` meet its read quorums in some arc without any other node.
+bool can_read_alone(const View& view, std::string_view bucket, const std::set<NodeId>& nodes);
+
 /// Whether FallbackNodes::n would leave some node of a region out of the holders of a default arc.
 bool would_gain_from_fewer_fallbacks(const View& view);
 

@@ -59,9 +59,17 @@ export function propertiesOf(bucket: Bucket, edits: Edits = {}): Property[] {
   return properties.filter(({ only = [] }) => only.every((kind) => has[kind]));
 }
 
+const isSpread = (regions: unknown): boolean => typeof regions === 'string' && regions.includes(',');
+
+/** The text that an edit of a field is compared with. A bucket has no scope until one is chosen for several regions. */
+export function textBefore(bucket: Bucket, name: string, edits: Edits): string {
+  const needsScope = isSpread(edits.regions) && !isSpread(bucket.regions) && !isSpread(bucket.default_regions) && bucket.scope === 'local';
+  return name === 'scope' && needsScope ? '' : fieldText(bucket, name);
+}
+
 /** Leaves out the edits that change nothing, and those of fields that a later choice has hidden. */
 export function effectiveEdits(bucket: Bucket, edits: Edits): Edits {
-  return Object.fromEntries(propertiesOf(bucket, edits).filter(({ name }) => name in edits && edits[name] !== fieldText(bucket, name)).map(({ name }) => [name, edits[name]]));
+  return Object.fromEntries(propertiesOf(bucket, edits).filter(({ name }) => name in edits && edits[name] !== textBefore(bucket, name, edits)).map(({ name }) => [name, edits[name]]));
 }
 
 function byteSize(text: string): number | string {

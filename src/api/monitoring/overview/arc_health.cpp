@@ -104,6 +104,16 @@ ArcHealth count_arcs(const cluster::View& view, const std::vector<std::string_vi
   return health;
 }
 
+bool lacks_quorum(const cluster::View& view, std::string_view bucket, ring::Arc arc,
+                  const std::function<bool(NodeId)>& up) {
+  const cluster::ArcPlacement placement = cluster::placement_of(view, bucket, arc);
+  if (std::ranges::all_of(placement.replicas.writes, up) &&
+      std::ranges::all_of(placement.replicas.joint, up))
+    return false;
+  const Availability availability(view, up);
+  return availability.of(arc, placement, availability.origins(), {}) == Health::unavailable;
+}
+
 /// The classes of buckets that a node that is down can affect.
 std::vector<std::string_view> buckets_to_check(const cluster::View& view,
                                                const Availability& availability) {
@@ -153,13 +163,7 @@ ArcHealth region_arc_health(const cluster::View& view, cluster::RegionId region,
 UnavailableArcs unavailable_arcs(const cluster::View& view,
                                  const std::function<bool(NodeId, ring::Arc)>& serves) {
   const auto fails = [&](std::string_view bucket, ring::Arc arc) {
-    const auto up = [&serves, arc](NodeId node) { return serves(node, arc); };
-    const cluster::ArcPlacement placement = cluster::placement_of(view, bucket, arc);
-    if (std::ranges::all_of(placement.replicas.writes, up) &&
-        std::ranges::all_of(placement.replicas.joint, up))
-      return false;
-    const Availability availability(view, up);
-    return availability.of(arc, placement, availability.origins(), {}) == Health::unavailable;
+    return lacks_quorum(view, bucket, arc, [&](NodeId node) { return serves(node, arc); });
   };
   UnavailableArcs found;
   std::map<std::string_view, ring::Arc> examples;  // an arc for each class of buckets that fails
@@ -175,6 +179,40 @@ UnavailableArcs unavailable_arcs(const cluster::View& view,
         std::ranges::any_of(examples, [&](const auto& each) { return fails(name, each.second); }))
       found.buckets.push_back(name);
   return found;
+}
+
+std::vector<std::string> buckets_without_quorum(
+    const cluster::View& view, const std::set<NodeId>& stopped,
+    const std::function<bool(NodeId, ring::Arc)>& serves) {
+  const auto fails = [&](std::string_view bucket, ring::Arc arc) {
+    const cluster::Replicas replicas = cluster::placement_of(view, bucket, arc).replicas;
+    const auto is_replica = [&replicas](NodeId node) { return replicas.contains(node); };
+    const auto up = [&](NodeId node) { return !stopped.contains(node) && serves(node, arc); };
+    return std::ranges::any_of(stopped, is_replica) && lacks_quorum(view, bucket, arc, up);
+  };
+  std::set<ring::Arc> examples;  // an arc for each class of buckets that fails
+  for (const std::string_view bucket : cluster::quorum_classes(view))
+    for (ring::Arc arc = 0; arc < view.ring().arc_count(); ++arc)
+      if (fails(bucket, arc)) {
+        examples.insert(arc);
+        break;
+      }
+  std::vector<std::string> names;
+  const auto add = [&](const std::string& name) {
+    if (std::ranges::any_of(examples, [&](ring::Arc arc) { return fails(name, arc); }))
+      names.push_back(name);
+  };
+  add("");
+  for (const auto& [name, bucket] : view.parts().buckets)
+    if (bucket.conflicts != cluster::Conflicts::strong) add(name);
+  return names;
+}
+
+bool tolerates_a_stop(const cluster::View& view, std::string_view bucket) {
+  const std::span<const NodeId> replicas = cluster::placement_of(view, bucket, 0).replicas.reads;
+  return std::ranges::none_of(replicas, [&](NodeId stopped) {
+    return lacks_quorum(view, bucket, 0, [stopped](NodeId node) { return node != stopped; });
+  });
 }
 
 }  // namespace ouro::api

@@ -7,6 +7,7 @@
 #include <functional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ouro::api {
@@ -39,5 +40,14 @@ struct UnavailableArcs {
 /// The arcs that arc_health() would count as unavailable, where a node may serve only some.
 UnavailableArcs unavailable_arcs(const cluster::View& view,
                                  const std::function<bool(NodeId, ring::Arc)>& serves);
+
+/// The eventual buckets that would lack a quorum in an arc of which one of `stopped` is a replica.
+/// The empty name stands for the defaults.
+std::vector<std::string> buckets_without_quorum(
+    const cluster::View& view, const std::set<NodeId>& stopped,
+    const std::function<bool(NodeId, ring::Arc)>& serves);
+
+/// Whether an eventual bucket would keep its quorums on a healthy cluster if any one node stopped.
+bool tolerates_a_stop(const cluster::View& view, std::string_view bucket);
 
 }  // namespace ouro::api

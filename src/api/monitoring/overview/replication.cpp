@@ -28,11 +28,12 @@ class ReplicationJudge {
   [[nodiscard]] Partitions arcs() const {
     Partitions all{.total = view_.ring().arc_count()};
     std::set<std::string> awaiting_hints;
-    std::vector<std::string> damaged;
+    std::vector<std::string> damaged, rejecting;
     for (const auto& [node, member] : members_) {
       awaiting_hints.insert(member.overdue_hints.begin(), member.overdue_hints.end());
       if (member.arcs.arc_count == all.total) add_findings(all, member.arcs.states);
       if (member.up && !damaged_arcs(node).empty()) damaged.push_back(node_name(node, view_));
+      if (member.up && member.rejects_writes) rejecting.push_back(node_name(node, view_));
     }
     // The new owners of an arc that has just moved have yet to compare it.
     for (auto& [replica, state] : all.replicas)
@@ -63,6 +64,9 @@ class ReplicationJudge {
     if (all.state == ReplicationState::behind && !awaiting_hints.empty())
       all.sentence += fmt::format(" Hints for {} are pending.",
                                   name_list({awaiting_hints.begin(), awaiting_hints.end()}));
+    if (!rejecting.empty())
+      all.sentence += fmt::format(" {} reject{} writes.", name_list(rejecting),
+                                  rejecting.size() > 1 ? "" : "s");
     all.sentence.insert(
         0, bucket_prefix(all.state == ReplicationState::few_replicas ? shortage.buckets
                                                                      : failing.buckets));

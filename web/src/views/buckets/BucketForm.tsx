@@ -4,7 +4,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { bucketPath, get, patch, problemOf, send } from '../../api/client';
 import type { Bucket, BucketSize } from '../../api/types';
-import { effectiveEdits, fieldText, patchBody, propertiesOf, type Edits, type Property } from '../../model/properties';
+import { effectiveEdits, patchBody, propertiesOf, textBefore, type Edits, type Property } from '../../model/properties';
 import { operands } from '../../model/shell';
 import { Act, Command, Sign } from '../../parts/basic';
 import { useEditing } from '../../parts/editing';
@@ -65,7 +65,7 @@ export function BucketForm({ bucket, onSaved, onCancel }: Props): JSX.Element {
   const fields = (
     <div class="properties">
       {propertiesOf(bucket, typed).map((property) => (
-        <Field key={property.name} property={property} value={typed[property.name] ?? fieldText(bucket, property.name)} onChange={(text) => setTyped((last) => ({ ...last, [property.name]: text }))} />
+        <Field key={property.name} property={property} value={typed[property.name] ?? textBefore(bucket, property.name, typed)} onChange={(text) => setTyped((last) => ({ ...last, [property.name]: text }))} />
       ))}
     </div>
   );

@@ -64,7 +64,6 @@ class Node:
             for i, node in enumerate(founders))
         config = self.root / f"{self.name}.toml"
         config.write_text(f'self = "{self.name}"\ndata_dir = "{self.data}"\nloops = {self.loops}\n'
-                          'require_all_founders = true\n'
                           f'[cluster]\nid = "c0ffee"\nseed = "5eed"\narcs = 256\n{tables}')
         self.arguments = ["--config", str(config)]
 

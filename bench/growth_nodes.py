@@ -151,7 +151,7 @@ class Cluster:
 
     def bootstrap(self, count: int, arcs: int) -> list[Server]:
         servers = [self.create() for _ in range(count)]
-        tables = f'require_all_founders = true\n[cluster]\nid = "{servers[0].port:016x}"\nseed = "1"\narcs = {arcs}\n'
+        tables = f'[cluster]\nid = "{servers[0].port:016x}"\nseed = "1"\narcs = {arcs}\n'
         for number, server in enumerate(servers, 1):
             tables += (f'[[node]]\nid = {number}\nname = "{server.name}"\nhost = "127.0.0.1"\n'
                        f"http_port = {server.port}\npeer_port = {server.peer_port}\n")

@@ -189,7 +189,7 @@ def add_region(cluster: Cluster, data: Dataset) -> Cost:
     cluster.commit(cluster.plan())
     cluster.wait(cluster.is_stable, "the region is added")
     fill(cluster, data)
-    return measure(cluster, data, [remote], lambda: set_bucket(cluster, "regions=default:1,remote:1"),
+    return measure(cluster, data, [remote], lambda: set_bucket(cluster, "regions=default:1,remote:1", "scope=local"),
                    cluster.is_stable)
 
 

@@ -40,7 +40,7 @@ def founders(folder: pathlib.Path, nodes: int) -> list[harness.Process]:
                     f"http_port = {node.port}\npeer_port = {node.port + 1}\n")
     for number, process in enumerate(processes, 1):
         config = folder / f"{process.name}.toml"
-        config.write_text(f'self = "{process.name}"\ndata_dir = "{process.directory}"\nrequire_all_founders = true\n'
+        config.write_text(f'self = "{process.name}"\ndata_dir = "{process.directory}"\n'
                           'insecure = true\n'  # as Cassandra, it has no TLS; the network is private
                           f'[cluster]\nid = "c0ffee"\nseed = "5eed"\narcs = 256\n{members}')
         command = [*network.prefix(number), harness.OURO, "serve", "--config", str(config)]

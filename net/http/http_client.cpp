@@ -1,6 +1,7 @@
 #include "net/http/http_client.hpp"
 
 #include <curl/curl.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -9,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <set>
 #include <system_error>
 
 namespace ouro::net {
@@ -222,6 +224,20 @@ Error failure_of(const Transfer& transfer, CURLcode code, const std::string& det
 
 }  // namespace
 
+std::vector<std::string> addresses_of(const std::string& host) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (::getaddrinfo(host.c_str(), nullptr, &hints, &found) != 0) return {};
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
+  std::set<std::string> addresses;
+  for (std::array<char, NI_MAXHOST> text{}; found != nullptr; found = found->ai_next)
+    if (::getnameinfo(found->ai_addr, found->ai_addrlen, text.data(), text.size(), nullptr, 0,
+                      NI_NUMERICHOST) == 0)
+      addresses.emplace(text.data());
+  return {addresses.begin(), addresses.end()};
+}
+
 std::string host_field(const HttpClientRequest& request) {
   const bool usual = request.port == (request.tls ? 443 : 80);
   return bracketed(request.host) + (usual ? "" : ":" + std::to_string(request.port));
@@ -292,12 +308,25 @@ class HttpClient::Impl {
     set(CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_MAXCONNECTS, 1L);
-    set(CURLOPT_FRESH_CONNECT, is_connected() ? 0L : 1L);
+    const bool connects = !is_connected();
+    set(CURLOPT_FRESH_CONNECT, connects ? 1L : 0L);
+    if (connects || request.address == 0) choose_address(request);
+    set(CURLOPT_CONNECT_TO, connect_to_.get());
     set(CURLOPT_TIMEOUT_MS, std::max<long>(request.timeout.count(), 1));
     // This timer also wakes libcurl once it is connected, so on_progress() notices a server that
     // never responds at the stated time, instead of up to a second later.
     if (request.stall_timeout.count() > 0)
       set(CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(request.stall_timeout.count()));
+  }
+
+  /// The name is resolved for each connection, because its addresses can change.
+  void choose_address(const HttpClientRequest& request) {
+    connect_to_.reset();
+    if (request.address == 0) return;
+    const std::vector<std::string> addresses = addresses_of(request.host);
+    if (addresses.empty()) return;  // libcurl reports why
+    const std::string& address = addresses[(request.address - 1) % addresses.size()];
+    connect_to_.reset(curl_slist_append(nullptr, ("::" + bracketed(address) + ":").c_str()));
   }
 
   void set_request(const HttpClientRequest& request, const HeaderList& headers) {
@@ -354,6 +383,7 @@ class HttpClient::Impl {
   }
 
   CURL* handle_ = nullptr;
+  std::unique_ptr<curl_slist, void (*)(curl_slist*)> connect_to_{nullptr, curl_slist_free_all};
   // Wall time, because the steady clock stops while the machine is suspended.
   std::chrono::system_clock::time_point idle_since_{};
   std::chrono::seconds idle_limit_{};

@@ -40,6 +40,8 @@ struct HttpClientRequest {
   std::chrono::milliseconds stall_timeout{};
   /// Called at least about once a second. True ends the request as if its connection had failed.
   std::function<bool()> cancelled{};
+  /// Which of addresses_of(host) a new connection goes to, from 1 and cyclically. 0: any.
+  unsigned address = 0;
 };
 
 struct HttpClientResponse {
@@ -50,6 +52,9 @@ struct HttpClientResponse {
   /// The first value of a field, by its name in any case; null data if it is absent.
   std::string_view field(std::string_view name) const;
 };
+
+/// The numeric addresses of a name, sorted. Empty if it cannot be resolved. Blocks.
+std::vector<std::string> addresses_of(const std::string& host);
 
 /// The Host field that is sent with a request.
 std::string host_field(const HttpClientRequest& request);

@@ -124,7 +124,7 @@ Result<Connection> connect(const std::string& nodes, const ConnectionFlags& flag
   };
   Result<std::vector<client::Endpoint>> endpoints = client::parse_endpoints(nodes, uses_tls);
   if (!endpoints) return endpoints.error();
-  connection.nodes = *std::move(endpoints);
+  connection.nodes = client::with_each_address(*endpoints);
   if (by_default) connection.nodes.front().tls = has_tls_files;
   return connection;
 }

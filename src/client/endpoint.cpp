@@ -1,6 +1,10 @@
 #include "client/endpoint.hpp"
 
+#include "net/http/http_client.hpp"
+
+#include <algorithm>
 #include <charconv>
+#include <set>
 
 namespace ouro::client {
 namespace {
@@ -50,6 +54,25 @@ std::string Endpoint::url() const {
   const bool is_ipv6 = host.find(':') != host.npos;
   return (tls ? "https://" : "http://") + (is_ipv6 ? "[" + host + "]" : host) + ":" +
          std::to_string(port);
+}
+
+std::string Endpoint::id() const {
+  return address == 0 ? url() : url() + "#" + std::to_string(address);
+}
+
+std::vector<Endpoint> with_each_address(const std::vector<Endpoint>& nodes) {
+  std::vector<Endpoint> all;
+  std::set<std::string> expanded;
+  for (Endpoint node : nodes) {
+    const std::vector<std::string> addresses = net::addresses_of(node.host);
+    const auto ipv6 = static_cast<std::size_t>(std::ranges::count_if(
+        addresses, [](const std::string& address) { return address.contains(':'); }));
+    if (std::max(ipv6, addresses.size() - ipv6) < 2)
+      all.push_back(node);
+    else if (expanded.insert(node.url()).second)
+      for (node.address = 1; node.address <= addresses.size(); ++node.address) all.push_back(node);
+  }
+  return all;
 }
 
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view list) {

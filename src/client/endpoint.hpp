@@ -15,10 +15,17 @@ struct Endpoint {
   std::string host;  ///< Without the brackets that IPv6 addresses have in a URL.
   std::uint16_t port = 7070;
   bool tls = false;
+  unsigned address = 0;  ///< As HttpClientRequest::address.
 
   /// "http://127.0.0.1:7070"
   std::string url() const;
+  /// Tells nodes apart, also those that share a name.
+  std::string id() const;
 };
+
+/// Replaces a name that stands for several machines by one node for each of its addresses. One IPv4
+/// and one IPv6 address count as one machine. Blocks while the names are resolved.
+std::vector<Endpoint> with_each_address(const std::vector<Endpoint>& nodes);
 
 /// Nodes separated by commas, each "host", "host:port", "[::1]:port", "http://host:port" or
 /// "https://host:port". Error invalid_argument names the part that is not one.

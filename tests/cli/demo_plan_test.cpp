@@ -84,7 +84,8 @@ TEST_CASE("a demo has its nodes in each region, and keeps its regions") {
   REQUIRE(settings.nodes.size() == 4);
   CHECK(demo_region(settings, settings.nodes[1]) == "us");
   CHECK(demo_region(settings, settings.nodes[2]) == "eu");
-  CHECK(properties_for_all_regions(settings) == R"({"defaults":{"regions":"us:2,eu:2"}})");
+  CHECK(properties_for_all_regions(settings) ==
+        R"({"defaults":{"regions":"us:2,eu:2","scope":"local"}})");
   command.nodes = 4;
   CHECK(refused(command, kept).find("2 nodes per region") != std::string::npos);
   command.regions = {"eu", "us"};

@@ -44,6 +44,9 @@ class PythonSignatures(unittest.TestCase):
     def test_no_name_or_parameter_of_the_release_was_removed(self):
         module = python_signatures.load(servers.ROOT)
         released = (GOLDEN / f"python-client-{PREVIOUS.version}.txt").read_text().splitlines()
+        # Totals use a snapshot by default now. The changelog has the upgrade step.
+        released = [line.replace("snapshot=False", "snapshot=None") if ".count(" in line or ".aggregate(" in line
+                    else line for line in released]
         self.assertEqual([line for line in released if not python_signatures.holds(module, line)], [])
 
     def test_the_comparison_accepts_additions_and_nothing_else(self):

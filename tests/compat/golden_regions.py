@@ -13,9 +13,9 @@ from stored_values import bytes_of, query_keys, read_values, scan_values
 REGIONS = {"n1": "eu", "n2": "eu", "n3": "us", "n4": "us"}
 NAMES = list(REGIONS)
 BUCKETS = {
-    "both": {"regions": "eu:2,us:2", "watch": True},
+    "both": {"regions": "eu:2,us:2", "scope": "local", "watch": True},
     "chain": {"regions": "eu:2,us:1", "scope": "global"},
-    "hits": {"regions": "eu:2,us:2", "type": "counter"},
+    "hits": {"regions": "eu:2,us:2", "scope": "local", "type": "counter"},
     "only-us": {"regions": "us:2"},
     "strong": {"regions": "eu:2,us:1", "conflict": "strong", "shards": 1, "home": "eu"},
 }
@@ -144,7 +144,7 @@ class Regions:
 
     def test_a_bucket_moves_to_the_other_region(self):
         for regions in ("eu:2,us:2", "us:2"):
-            servers.set_bucket(self.nodes, "unconfigured", {"regions": regions})
+            servers.set_bucket(self.nodes, "unconfigured", {"regions": regions, "scope": "local"})
         for node in self.nodes:
             self.assertEqual(node.get("k", "unconfigured", "?r=1&pr=1").body, b"old")
 

@@ -20,7 +20,9 @@ REMOVED = re.compile("|".join((
     # Values that only clusters below level 8 returned.
     r"^response GET /v1/buckets/\{bucket\}/size 200 body \.accuracy = lower_bound$",
     r"^response GET /v1/cluster 200 body \.founding null$")))
-RELEASED = {stage: {fact for fact in facts if not REMOVED.search(fact)} for stage, facts in
+UNSCOPED = re.compile(r"(regions=\S+) --dry-run")  # these commands now need a scope; the changelog has that step too
+RELEASED = {stage: {UNSCOPED.sub(r"\1 scope=local --dry-run", fact) for fact in facts if not REMOVED.search(fact)}
+            for stage, facts in
             interface.parse((GOLDEN / f"interface-{PREVIOUS.version}.txt").read_text()).items()}
 SAMPLING_SECONDS = 60
 

@@ -4,7 +4,7 @@ from declared_interface import metric_facts
 from observed_interface import Observer
 
 REGIONS = {"n1": "eu", "n2": "eu", "n3": "us"}
-BUCKETS = {"both": {"regions": "eu:2,us:1", "watch": True},
+BUCKETS = {"both": {"regions": "eu:2,us:1", "scope": "local", "watch": True},
            "ranges": {"regions": "eu:2,us:1", "conflict": "strong", "shards": 1, "home": "eu", "watch": True},
            **{name: {"type": name, "watch": True} for name in ("document", "counter", "set")}}
 
@@ -15,10 +15,11 @@ DOCUMENTS = (
     *(f"/v1/watch/{bucket}?feed=longpoll&since=0&values=1" for bucket in BUCKETS))
 
 JSON_COMMANDS = (
-    "add counter k 1", "bucket set b regions=eu:2,us:1 --dry-run", "bucket show both", "get both k", "get document k",
+    "add counter k 1", "bucket set b regions=eu:2,us:1 scope=local --dry-run", "bucket show both", "get both k",
+    "get document k",
     "hints sync --region eu", "members add set k c", "members has set k a", "members list set k",
     "members remove set k c", "patch document k '{\"a\":2}'", "ring locate both k", "bucket defaults",
-    "bucket defaults regions=eu:2,us:1 --dry-run")
+    "bucket defaults regions=eu:2,us:1 scope=local --dry-run")
 
 # name: method, target, body, headers
 BAD_REQUESTS = {

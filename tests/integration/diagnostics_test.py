@@ -135,7 +135,7 @@ class Warnings(ClusterTest):
 
     def test_the_command_and_python_show_the_warning_of_a_patch(self):
         send(self.node, "PUT", "/v1/buckets/club", {"type": "document"})
-        self.assertIn("$set", self.errors_of("patch", "club", "ann", '{"$set":1}'))
+        self.assertIn("a.b", self.errors_of("patch", "club", "ann", '{"a.b":1}'))
         self.assertNotIn("\x1b", self.errors_of("patch", "club", "ann", '{"a.\\u001b":1}'))
         program = (f"import ouro\nwith ouro.Client('{self.node.host}:{self.node.port}') as client:\n"
                    "  for i in [0, *range(105)]: client.bucket('club').patch('bob', {f'%s.\\n{i}': 1})")
@@ -148,9 +148,9 @@ class Warnings(ClusterTest):
     def test_a_log_handler_that_raises_does_not_fail_a_write(self):
         send(self.node, "PUT", "/v1/buckets/team", {"type": "document"})
         program = ("import logging, ouro\nhandler = logging.Handler()\n"
-                   "handler.emit = lambda record: '$set' in record.getMessage() and (print('warned'), 1 / 0)\n"
+                   "handler.emit = lambda record: 'a.b' in record.getMessage() and (print('warned'), 1 / 0)\n"
                    "logging.root.addHandler(handler)\n"
-                   f"ouro.Client('{self.node.host}:{self.node.port}').bucket('team').patch('ann', {{'$set': 1}})")
+                   f"ouro.Client('{self.node.host}:{self.node.port}').bucket('team').patch('ann', {{'a.b': 1}})")
         done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True,
                               timeout=120, env={**os.environ, "PYTHONPATH": str(PYTHON_CLIENT)})
         self.assertEqual((done.returncode, done.stdout), (0, "warned\n"), done.stderr)

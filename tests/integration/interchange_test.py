@@ -247,6 +247,12 @@ class Tools(cluster.ClusterTest):
         self.assertEqual(sorted(self.folder.iterdir()), [target, link])
         self.assertIn(b"No space left", self.ouro("export", "kept", "--file", "/dev/full", expect=FAILED).stderr)
 
+    def test_a_new_export_file_is_private(self):
+        self.addCleanup(os.umask, os.umask(0o022))
+        self.node.put("k", b"v", bucket="private")
+        self.ouro("export", "private", "--file", self.folder / "new")
+        self.assertEqual(stat.S_IMODE((self.folder / "new").stat().st_mode), 0o600)
+
     def test_an_export_warns_about_an_unknown_bucket_only(self):
         self.configure("empty", ttl=1)
         self.assertNotIn(b"warning", self.ouro("export", "empty").stderr)

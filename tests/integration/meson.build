@@ -52,6 +52,7 @@ other_tests = [
   'corrupt_block',
   'cpp_client',
   'crash',
+  'default_snapshot',
   'delete_prefix',
   'disk_recovery',
   'disk_usage',
@@ -65,6 +66,7 @@ other_tests = [
   'forged_cursor',
   'holders',
   'http_client',
+  'hung_address',
   'hung_node',
   'identity',
   'interchange',
@@ -126,6 +128,7 @@ other_tests = [
   'types_cli',
   'values',
   'watch_command',
+  'what_if',
 ] + (get_option('b_sanitize') == 'none' ? ['examples'] : [])
 
 # These need the machine to themselves, so scripts/test compiles nothing beside them.

@@ -119,6 +119,7 @@ class Application(ClientCluster):
         bucket = self.client().bucket("strong")
         with Lease(bucket, ttl=4) as lease, Lease(bucket, ttl=4, keep_alive=False) as unattended:
             bucket.put("member", "v", WriteOptions(lease=lease.id))
+            bucket.update("member", lambda entry: entry.value)
             unattended.renew()
             with self.assertLogs("ouro", "WARNING"):
                 self.assertTrue(unattended.wait_until_lost(60))

@@ -10,7 +10,7 @@ import unittest
 import unittest.mock
 
 from client_fixture import ClientCluster
-from cluster import main
+from cluster import main, wait_until
 from python_client import ouro
 
 from ouro import Compare, KeyRange, Lock, Op, WriteOptions
@@ -372,9 +372,25 @@ class PythonClient(ClientCluster):
         bucket.update("session", increment, keep)
         value = bucket.batch([Op.put("session", "3", keep), Op.get("session")])[1].values[0]
         self.assertEqual((value.data, hours_left(value), hours_left(bucket.get("session").values[0])), (b"3", 1, 1))
-        bucket.update("session", increment)
+        for options, hours in ((WriteOptions(), 1), (WriteOptions(ttl=7200), 2)):
+            bucket.update("session", increment, options)
+            self.assertEqual(hours_left(bucket.get("session").values[0]), hours)
+        bucket.update("session", increment, WriteOptions(renew=True))
         self.assertIsNone(bucket.get("session").values[0].expires)
         self.assertEqual(bucket.update("session", lambda entry: ouro.DELETE, keep).values, ())
+
+    def test_a_key_that_expires_during_an_update_does_not_become_permanent(self):
+        for name, properties in (("expiring", {}), ("expiring-lww", {"conflict": "lww"})):
+            self.admin("PUT", f"/v1/buckets/{name}", properties)
+            bucket = self.direct(name)
+            bucket.put("k", "{}", WriteOptions(ttl=2))
+
+            def outwait(entry, bucket=bucket):
+                wait_until(lambda: not bucket.get("k").values, 20, "the key expires")
+                return '{"n":1}' if entry.values else ouro.KEEP
+
+            bucket.update("k", outwait)
+            wait_until(lambda bucket=bucket: not bucket.get("k").values, 20, "the updated key expires")
 
     def test_keep_ttl_keeps_the_expiry_in_a_strong_bucket(self):
         bucket = self.direct("strong")

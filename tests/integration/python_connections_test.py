@@ -175,6 +175,16 @@ class Renewal(SecureNodesTest):
         self.install(key=new_key)
         self.assertNotEqual(bucket.get("k").value, old)
 
+    def test_a_ca_without_key_usages_is_trusted(self):
+        self.sign("plain", None, "basicConstraints=critical,CA:true")
+        self.sign("server", "plain", "subjectAltName=IP:127.0.0.1")
+        tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH, cafile=self.security / "ca.crt")
+        tls.verify_mode = ssl.CERT_REQUIRED
+        tls.load_cert_chain(self.root / "server.crt", self.root / "server.key")
+        cert, key = self.certificate(self.security, "app")
+        self.install(ca=self.root / "plain.crt", cert=cert, key=key)
+        self.assertTrue(self.client(Stub(self, tls).address).get("k").value)
+
     def test_a_replaced_ca_file_is_followed(self):
         stub, folder = self.authority("first")
         cert, key = self.certificate(folder, "app")

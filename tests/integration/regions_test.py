@@ -114,7 +114,8 @@ class TwoRegions(RegionTest):
                    "the command points to the link instead of a smaller quorum")
         eventually(lambda: b"region us is unreachable" in self.run_at(self.eu[0], "bucket", "truncate", CITIES).stderr,
                    "the command warns before it asks")
-        truncated = self.eu[0].ask("DELETE", "/v1/buckets/x?keep=properties")
+        self.assertEqual(self.eu[0].ask("DELETE", "/v1/buckets/x?keep=properties").status, 409)
+        truncated = self.eu[0].ask("DELETE", "/v1/buckets/x?keep=properties&ignore_unreachable=1")
         self.assertIn("region us is unreachable", truncated.headers["ouro-warning"])
         scanned = self.eu[0].ask("GET", "/v1/kv/unseen")
         self.assertEqual((scanned.status, scanned.headers.get("ouro-warning")), (200, None))
@@ -255,7 +256,7 @@ class ChangingRegions(RegionTest, SecureNodesTest):
         self.assertIn("no data crosses a link between regions", plan)
         self.assertIn("eu holds the majority", plan)
         self.commit(eu[0])
-        change = ["bucket", "set", CITIES, "regions=eu:3,us:1", *self.flags(eu[0])]
+        change = ["bucket", "set", CITIES, "regions=eu:3,us:1", "scope=local", *self.flags(eu[0])]
         self.assertIn("crosses the link from eu to us", self.ouro(*change, "--dry-run"))
         self.ouro(*change)
         self.await_layout(us, "eu:3,us:1")
@@ -268,7 +269,7 @@ class ChangingRegions(RegionTest, SecureNodesTest):
         for wrong in ("shards=3", "home=eu"):
             self.finished(run_ouro("bucket", "set", "strong-us", wrong, "--dry-run", *self.flags(eu[0])), 1)
         self.assertRegex(self.ouro("bucket", "set", "strong-us", "ttl=9", "--dry-run", *self.flags(eu[0])), "ttl +9")
-        typed = ["type=counter", "regions=eu:3,us:1", "--dry-run", *self.flags(eu[0])]
+        typed = ["type=counter", "regions=eu:3,us:1", "scope=local", "--dry-run", *self.flags(eu[0])]
         self.assertIn("no data crosses", self.ouro("bucket", "set", "new", *typed))
         self.assertIn("has keys", self.finished(run_ouro("bucket", "set", CITIES, *typed), 1))
 
@@ -306,7 +307,7 @@ class ChangingRegions(RegionTest, SecureNodesTest):
         ports = cluster.free_ports(2)
         self.assertIn("start it with --region us",
                       self.finished(run_ouro(*stray, "--http-port", str(ports), "--peer-port", str(ports + 1)), 1))
-        self.ouro("bucket", "defaults", "regions=eu:3,us:3", *self.flags(eu[0]))
+        self.ouro("bucket", "defaults", "regions=eu:3,us:3", "scope=local", *self.flags(eu[0]))
         self.ouro("cluster", "status", "--follow", *self.flags(us[0]))
         self.ouro("bucket", "set", "bank", "conflict=strong", "regions=eu:3,us:2", "shards=2", *self.flags(eu[0]))
         for number in range(10):

@@ -154,11 +154,11 @@ TEST_CASE("the log has each warning of a node once") {
   std::vector<std::string> warnings;
   ClientOptions options = proxy_options();
   options.log = [&](LogLevel level, std::string_view message) {
-    if (level == LogLevel::warning && message.contains("$set")) warnings.emplace_back(message);
+    if (level == LogLevel::warning && message.contains("a.b")) warnings.emplace_back(message);
   };
   script("pass*");
   const Bucket bucket = Client::open(options).value().bucket("strong");
-  for (int i = 0; i < 2; ++i) bucket.patch("warned", R"({"$set":1})").value();
+  for (int i = 0; i < 2; ++i) bucket.patch("warned", R"({"a.b":1})").value();
   CHECK(warnings.size() == 1);
 }
 

@@ -24,15 +24,25 @@ Value stored(const Bucket& bucket, const std::string& key) {
 void check_keep_ttl(const Bucket& bucket) {
   const WriteOptions keep{.keep_ttl = true};
   bucket.put("session", "1", {.ttl = 1h}).value();
-  bucket
-      .update(
-          "session", [](const Entry&) { return "2"; }, keep)
-      .value();
+  const auto two = [](const Entry&) { return "2"; };
+  bucket.update("session", two, keep).value();
+  bucket.update("session", two).value();
   const auto results =
       bucket.batch({Operation::put("session", "3", keep), Operation::get("session")});
   CHECK(expires_in_an_hour(results.at(1).value().values.at(0)));
   CHECK(stored(bucket, "session").data == "3");
   CHECK(expires_in_an_hour(stored(bucket, "session")));
+  bucket.update("session", two, {.renew = true}).value();
+  CHECK(!stored(bucket, "session").expires);
+  bucket.update("session", two, {.ttl = 1h}).value();
+  CHECK(expires_in_an_hour(stored(bucket, "session")));
+  const auto after_a_delete = [&bucket](const Entry& entry) {
+    if (!entry.exists()) return Change::keep();  // a strong bucket runs it again
+    bucket.remove("session").value();
+    return Change("3");
+  };
+  if (bucket.update("session", after_a_delete).value().exists())
+    CHECK(expires_in_an_hour(stored(bucket, "session")));
   bucket.put("session", "4").value();
   CHECK(!stored(bucket, "session").expires);
 }

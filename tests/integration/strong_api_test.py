@@ -63,6 +63,22 @@ class Overload(StrongTest):
             statuses = list(pool.map(put, range(count)))
         self.assertEqual(self.get(f"k{statuses.index(201)}").body, value)
 
+    def test_writes_that_are_merely_late_do_not_blame_the_leader(self):
+        self.create(shards=1)
+        self.assertEqual(self.put("k").status, 201)
+
+        def leadership():
+            shard, = self.node.ask("GET", f"/v1/shards/{self.bucket}").json()["shards"]
+            return shard["leader"], shard["term"]
+
+        before = leadership()
+        ops = [{"op": "put", "bucket": self.bucket, "key": "k", "value": "v", "timeout": 20}] * 1000
+        results = post(self.cluster.node(before[0]), "/v1/batch", {"ops": ops}).json()["results"]
+        if leadership() != before:
+            self.skipTest("a slow machine has caused an election")
+        self.assertLessEqual({result.get("code") for result in results}, {None, "overloaded", "timeout"})
+        self.assertNotIn("?timeout=", json.dumps(results))
+
 
 class WaitingWrites(StrongTest):
     def test_a_write_that_waits_for_a_leader_yields_to_a_restore_of_its_key(self):
@@ -313,7 +329,8 @@ class Roles(StrongTest):
 
         def statuses(user, **bounds):
             """Of a compare, a get of keys, a get of values and a delete, in a branch that does not run."""
-            operations = ({"op": "get", "keys_only": True}, {"op": "get"}, {"op": "delete"})
+            operations = ({"op": "get", "keys_only": True}, {"op": "get"},
+                          {"op": "delete", "all": not any(bounds.values())})
             documents = [{"compare": [{"count": 0, **bounds}]}, *({"else": [{**op, **bounds}]} for op in operations)]
             return [post(user, f"/v1/txn/{self.bucket}", document).status for document in documents]
         for bounds in ({"prefix": "own/"}, {"prefix": "own/k"}, {"start": "own/a", "end": "own0"}):
@@ -359,6 +376,17 @@ class Roles(StrongTest):
         wait_until(lambda: sum(file.read_text().count("lease belongs to another user")
                                for file in audit.rglob("access-*.jsonl")) == 4, 20, "the denials are audited")
         self.assertEqual(self.node.ask("DELETE", path).status, 204)
+
+    def test_another_user_replaces_a_leased_value_and_keeps_its_lease(self):
+        self.create()
+        owner, other = self.user("holder", ("", "lock write")), self.user("editor", ("", "write"))
+        lease = self.grant(node=owner)
+        for key, headers in (("kept", {"Ouro_TTL": "keep"}), ("detached", {})):
+            self.assertEqual(owner.put(key, b"old", bucket=self.bucket, Ouro_Lease=lease).status, 201)
+            self.assertEqual(other.put(key, b"new", bucket=self.bucket, **headers).status, 204)
+        self.assertEqual(owner.ask("DELETE", f"/v1/leases/{self.bucket}/{lease}").status, 204)
+        wait_until(lambda: self.get("kept").status == 404, 20, "the key ends with its lease")
+        self.assertEqual(self.get("detached").body, b"new")
 
     def test_renewals_are_exempt_from_the_rate_limit(self):
         self.create()

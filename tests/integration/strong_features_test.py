@@ -125,8 +125,10 @@ class Ranges(Features):
     def test_a_malformed_range_deletes_nothing(self):
         self.create()
         self.put("k")
-        delete = {"op": "delete", "prefix": ""}
-        for operation in ({"op": "delete"}, {**delete, "key": "k"}, {**delete, "prefix": None},
+        delete = {"op": "delete", "prefix": "k"}
+        for operation in ({"op": "delete"}, {**delete, "prefix": ""}, {**delete, "all": True},
+                          {"op": "delete", "start": "", "end": "", "all": False},
+                          {"op": "delete", "key": "k", "all": True}, {**delete, "key": "k"}, {**delete, "prefix": None},
                           {"op": "delete", "prefx": "a"}, {"op": "delete", "end_base64": "!"},
                           {**delete, "keys_only": True}, {"op": "put", "prefix": "", "value": "v"}):
             self.assert_problem(self.txn({"then": [delete, operation]}), 400, "bad_body")
@@ -134,6 +136,12 @@ class Ranges(Features):
                         {"prefix": "x" * 4097, "count": 0}):
             self.assert_problem(self.txn({"compare": [compare], "else": [delete]}), 400, "invalid_argument")
         self.assertEqual(self.keys(prefix=""), ["k"])
+
+    def test_a_delete_of_every_key_says_so(self):
+        self.create()
+        self.fill(["a", "b", "c"])
+        self.assertEqual(self.results({"op": "delete", "prefix": "", "start": "c"})[0]["count"], 1)
+        self.assertEqual(self.results({"op": "delete", "all": True})[0]["count"], 2)
 
     def test_a_range_beyond_a_limit_changes_nothing(self):
         self.create(shards=2)

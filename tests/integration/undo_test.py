@@ -121,9 +121,17 @@ class UnreachableWriters(BackupTest, cluster.ClusterTest):
         restore = ("restore", *flags, "--yes", "--bucket")
         self.assertNotIn("unreachable", self.failure(0, *restore, "majority", "--prefix", "key"))
         self.assertIn("--ignore-unreachable", self.failure(5, *restore, "single", "--prefix", "key"))
+        self.assertIn("--ignore-unreachable", self.failure(5, *restore, "single"))
         self.assertEqual(len(contents(node, "single")), 3)
-        for options in (["--prefix", "key", "--ignore-unreachable"], []):
+        for options in (["--prefix", "key", "--ignore-unreachable"], ["--ignore-unreachable"]):
             self.assertIn(f"unreachable nodes ({away.name})", self.failure(0, *restore, "single", *options))
+        for command in ("truncate", "drop"):
+            remove = ["bucket", command, "--yes", *flags[1:]]
+            refused = cluster.run_ouro(*remove, "single")
+            self.assertIn(f"nodes that do not answer ({away.name})".encode(), refused.stderr)
+            self.assertEqual(len(contents(node, "single")), 3 if command == "truncate" else 0)
+            self.assertEqual(cluster.run_ouro(*remove, "single", "--ignore-unreachable").returncode, 0)
+            self.assertEqual(cluster.run_ouro(*remove, "majority").returncode, 0)
 
 
 if __name__ == "__main__":

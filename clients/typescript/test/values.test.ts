@@ -71,14 +71,21 @@ test('any key reaches only itself, also in the bucket ".."', async () => {
 });
 
 test.each([siblings, strong])(
-  'an update in $name keeps the type, metadata and, on request, the expiry',
+  'an update in $name keeps the type, metadata and expiry',
   async (bucket) => {
     const kept = { contentType: 'text/csv', meta: { größe: 'voilà 日本 à', empty: '' } };
     await bucket.put('kept', 'a', { ...kept, ttlSeconds: 600 });
-    await bucket.update('kept', async (entry) => `${entry.text()},b`, { ttlSeconds: 'keep' });
+    await bucket.update('kept', async (entry) => `${entry.text()},b`);
     const entry = await bucket.update('kept', () => KEEP);
     expect(entry.text()).toBe('a,b');
     expect(entry.value).toMatchObject({ ...kept, expires: expect.any(Date) });
+    await bucket.update('kept', async ({ values }) => {
+      await bucket.delete('kept');
+      return values.length ? 'after a delete' : KEEP;
+    });
+    expect((await bucket.get('kept')).values.filter(({ expires }) => !expires)).toEqual([]);
+    await bucket.update('kept', () => 'renewed', { renew: true });
+    expect((await bucket.get('kept')).value?.expires).toBeUndefined();
     await bucket.update('kept', () => DELETE, { ttlSeconds: 'keep' });
     expect((await bucket.get('kept')).values).toEqual([]);
   },

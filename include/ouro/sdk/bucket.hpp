@@ -86,8 +86,9 @@ class Bucket {
   ///
   /// In a strong bucket this is a compare-and-set, and `function` runs again after each conflict.
   /// Elsewhere `function` gets all siblings, and its result replaces exactly those. The newest
-  /// value's content type and metadata are kept unless `options` has others, and the expiry is kept
-  /// with `keep_ttl`. `options` must have no context, condition or idempotency key.
+  /// value's content type and metadata are kept unless `options` has others. So are the expiry and
+  /// the lease, unless it has `ttl` or `renew`. `options` must have no context, condition or
+  /// idempotency key.
   ///
   /// For a document, a counter or a set it fails with wrong_type and does not call `function`,
   /// because its write could overwrite a concurrent change.
@@ -152,6 +153,12 @@ class Bucket {
   Bucket(std::shared_ptr<Transport> transport, std::string name)
       : transport_(std::move(transport)), name_(std::move(name)) {}
 
+  /// `prefer` is the header of that name, or empty.
+  Outcome<Written> send_put(std::string_view key, std::string value, const WriteOptions& options,
+                            const std::string& prefer) const;
+  /// Writes `change` on the condition, or with the context, of `entry`.
+  Outcome<Entry> apply_change(std::string_view key, const Entry& entry, Change change,
+                              WriteOptions options) const;
   /// `target` is that of the key, with any parameters.
   Outcome<std::int64_t> send_add(std::string target, std::int64_t amount,
                                  const WriteOptions& options) const;

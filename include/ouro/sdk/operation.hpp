@@ -75,10 +75,13 @@ struct Operation {
   static Operation get_range_keys(KeyRange keys) {
     return {.range = std::move(keys), .keys_only = true};
   }
-  /// Transactions only. The result has the `count` of removed keys.
+  /// Transactions only. The result has the `count` of removed keys. A range without bounds is
+  /// rejected.
   static Operation remove_range(KeyRange keys) {
     return {.kind = Kind::remove, .range = std::move(keys)};
   }
+  /// Like remove_range(), for every key of the bucket.
+  static Operation remove_all() { return {.kind = Kind::remove, .range = KeyRange(), .all = true}; }
 
   Kind kind = Kind::get;
   std::string key{};
@@ -89,6 +92,7 @@ struct Operation {
   bool keys_only = false;
   std::optional<std::string> field{};    ///< Of an add.
   std::optional<std::string> decimal{};  ///< In place of `amount`.
+  bool all = false;                      ///< Of remove_all().
 };
 
 struct OperationResult {

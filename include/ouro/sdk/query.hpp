@@ -51,7 +51,8 @@ struct QueryOptions {
   unsigned page_size = 100;
   std::string cursor{};  ///< Query::cursor() of a query with the same conditions.
   std::string consistency{};
-  bool snapshot = false;  ///< Strong buckets: all pages show one moment.
+  /// Strong buckets: all pages show one moment. By default, only counts and totals do.
+  std::optional<bool> snapshot{};
 };
 
 /// Dotted paths. An empty one is not computed.

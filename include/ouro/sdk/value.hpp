@@ -65,10 +65,11 @@ struct WriteOptions {
   /// of the call is then outcome_unknown.
   std::string idempotency_key{};
 
-  /// A key that exists keeps its expiry, and a new one gets the bucket's TTL. Excludes `ttl`.
+  /// An existing key keeps its expiry and lease; a new one gets the bucket's TTL. Excludes `ttl`.
   bool keep_ttl = false;
 
-  /// A patch applies `ttl`, or else the bucket's TTL, to the whole document. Excludes `keep_ttl`.
+  /// A patch or an update applies `ttl`, or else the bucket's TTL, also if the key exists. Excludes
+  /// `keep_ttl`.
   bool renew = false;
 };
 

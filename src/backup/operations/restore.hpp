@@ -40,7 +40,7 @@ struct RestoreOptions {
   /// and returns null for one that is out of reach.
   std::function<std::unique_ptr<ObjectStore>(const std::string&)> open_followed{};
   bool discard_unsaved = false;     ///< Replace keys whose changes the follower has not saved.
-  bool ignore_unreachable = false;  ///< Restore by prefix although unreachable nodes may undo it.
+  bool ignore_unreachable = false;  ///< Restore although unreachable nodes may accept writes.
   /// For messages: the command that restores a bucket as a whole from this source. May be null.
   std::function<std::string(const std::string&)> whole_restore_command{};
   std::string destination{};  ///< As the cluster records it. May be empty.

@@ -48,26 +48,26 @@ Status RestoreGuard::lock(std::span<const BucketBackup> buckets, const RestoreOp
   return check_absent_writers(buckets, options);
 }
 
-// Unreachable nodes do not know of the locks. A new generation ends their writes, but a restore by
-// prefix keeps the generation.
+// Unreachable nodes do not know of the locks. A new generation discards their later writes, and a
+// restore by prefix, which keeps the generation, can be undone by them.
 Status RestoreGuard::check_absent_writers(std::span<const BucketBackup> buckets,
                                           const RestoreOptions& options) {
   const Result<ClusterInfo> now = with_retries(environment_, [&] { return cluster_.info(); });
   if (!now) return now.error();
   if (now->unreachable.empty()) return {};
   const auto states = read_targets(cluster_, environment_, {buckets.begin(), buckets.end()},
-                                   {options.workers, false});
+                                   {options.workers, whole_});
   if (!states) return states.error();
   std::set<std::string> nodes;
   for (const BucketState& state : *states)
-    nodes.insert(state.absent_writers.begin(), state.absent_writers.end());
+    if (!whole_ || !state.empty)
+      nodes.insert(state.absent_writers.begin(), state.absent_writers.end());
   if (nodes.empty()) return {};
   const std::string risk = fmt::format(
       "unreachable nodes ({}) can acknowledge writes of the selected keys among themselves. When "
       "they return, those writes {}",
-      fmt::join(nodes, ", "),
-      whole_ ? "are discarded if their bucket was replaced" : "can undo the restore");
-  if (!whole_ && !options.ignore_unreachable)
+      fmt::join(nodes, ", "), whole_ ? "are discarded" : "can undo the restore");
+  if (!options.ignore_unreachable)
     return Error{ErrorCode::busy, risk +
                                       "; nothing was changed. Reconnect them, declare them lost, "
                                       "or pass --ignore-unreachable"};

@@ -340,7 +340,7 @@ void add_restore_safeguards(CLI::App& command, backup::RestoreOptions& options) 
   command.add_flag("--discard-unsaved", options.discard_unsaved,
                    "Replace keys even if the follower has not saved their last changes");
   command.add_flag("--ignore-unreachable", options.ignore_unreachable,
-                   "Restore a prefix even if writes on unreachable nodes can undo that");
+                   "Replace keys even if unreachable nodes could still accept writes of them");
 }
 
 void add_backup_restore(CLI::App& group, Chosen& chosen) {

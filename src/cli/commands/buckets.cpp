@@ -2,6 +2,7 @@
 #include "api/admin/property_edit_json.hpp"
 #include "cli/backup/convert_command.hpp"
 #include "cli/commands/command_set.hpp"
+#include "cli/commands/member_pages.hpp"
 #include "cli/commands/region_report.hpp"
 #include "cli/commands/risks.hpp"
 #include "cli/commands/strong_commands.hpp"
@@ -30,7 +31,7 @@ struct BucketArguments {
   Reach reach;
   std::string name;
   std::vector<std::string> properties;
-  bool yes = false, dry_run = false, abort = false;
+  bool yes = false, dry_run = false, abort = false, ignore_unreachable = false;
   unsigned workers = 4;
 };
 
@@ -307,8 +308,14 @@ std::optional<int> held_back(const BucketArguments& arguments) {
                  "pass --yes to delete all keys of " + arguments.name);
 }
 
+Request removal_request(const BucketArguments& arguments, const std::string& target) {
+  return {"DELETE", arguments.ignore_unreachable
+                        ? with_query_parameter(target, "ignore_unreachable", "1")
+                        : target};
+}
+
 int drop_bucket(const BucketArguments& arguments) {
-  const Request request{"DELETE", target_of(arguments.name)};
+  const Request request = removal_request(arguments, target_of(arguments.name));
   show_risks(arguments.reach, request);
   if (arguments.dry_run) return say_what_drops(arguments);
   if (const auto held = held_back(arguments)) return *held;
@@ -317,7 +324,8 @@ int drop_bucket(const BucketArguments& arguments) {
 }
 
 int truncate_bucket(const BucketArguments& arguments) {
-  const Request request{"DELETE", target_of(arguments.name) + "?keep=properties"};
+  const Request request =
+      removal_request(arguments, target_of(arguments.name) + "?keep=properties");
   show_risks(arguments.reach, request);
   if (arguments.dry_run) return say_what_truncates(arguments);
   if (const auto held = held_back(arguments)) return *held;
@@ -342,7 +350,8 @@ void add_bucket_defaults(CLI::App& group, Chosen& chosen) {
   CLI::App& defaults = add_command(
       group, "defaults", "Show or change the properties of buckets that have none of their own",
       "  ouro bucket defaults\n"
-      "  ouro bucket defaults regions=eu:3,us:3      store them in both regions");
+      "  ouro bucket defaults regions=eu:3,us:3 scope=global\n"
+      "                                              store them in both regions");
   defaults.add_option("PROPERTY", arguments->properties, "NAME=VALUE");
   defaults.add_flag("--dry-run", arguments->dry_run, "Show the plan without applying it");
   defaults.add_flag("--yes", arguments->yes, "Do not prompt if the change puts data at risk");
@@ -406,7 +415,8 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
       "  ouro bucket set photos quota=20GiB\n"
       "  ouro bucket set bank conflict=strong shards=8   raise shards later to grow\n"
       "  ouro bucket set profiles type=document      only while the bucket is empty\n"
-      "  ouro bucket set users regions=eu:3,us:3     replicas in each region\n"
+      "  ouro bucket set users regions=eu:3,us:3 scope=global\n"
+      "                                              replicas in each region\n"
       "Properties: n r w pr pw conflict (siblings, lww, strong) durability (disk, os, memory)\n"
       "  sloppy require_context watch ttl siblings_max value_max quota placement shards shard_mib\n"
       "  type (value, document, counter, set, dynamodb) regions scope (local, global, each) home\n"
@@ -426,6 +436,9 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
   drop.add_flag("--yes", arguments->yes, "Do not prompt for confirmation");
   drop.add_flag("--dry-run", arguments->dry_run,
                 "Check whether the bucket can be dropped, without dropping it");
+  for (CLI::App* const each : {&truncate, &drop})
+    each->add_flag("--ignore-unreachable", arguments->ignore_unreachable,
+                   "Go on even if nodes that do not answer could still serve the bucket");
   on_chosen(drop, chosen, [arguments] { return drop_bucket(*arguments); });
   add_bucket_convert(group, chosen);
   add_shard_commands(group, chosen);

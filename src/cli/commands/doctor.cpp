@@ -177,8 +177,15 @@ bool may_become_full(const Result<client::Answer>& answer, std::string_view stat
 Result<client::Answer> awaited_overview(client::Client& client, const DoctorArguments& arguments) {
   const auto deadline =
       std::chrono::steady_clock::now() + std::chrono::seconds(arguments.wait_seconds.value_or(3));
+  Reach reach = arguments.reach;
   for (;; pause_for(std::chrono::milliseconds(250))) {
-    Result<client::Answer> answer = ask(client, arguments.reach, {"GET", "/v1/overview"});
+    if (arguments.wait_seconds) {  // a node that hangs must not extend the wait
+      const auto left =
+          std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
+      reach.timeout_ms = static_cast<unsigned>(std::min<std::int64_t>(
+          arguments.reach.timeout_ms, std::max<std::int64_t>(left.count(), 1000)));
+    }
+    Result<client::Answer> answer = ask(client, reach, {"GET", "/v1/overview"});
     const std::string state =
         answer ? replication_state(Json::parse(answer->body, nullptr, false)) : "";
     const bool waits = arguments.wait_seconds ? may_become_full(answer, state) : state == "unknown";

@@ -27,6 +27,7 @@ namespace {
 struct ExportArguments : ScanArguments {
   std::string file = "-";
   std::optional<std::string> table;
+  std::optional<bool> wants_snapshot;  ///< Nothing: if the bucket is strong.
 };
 
 /// Writes the line of each listed key. An ordinary listing has neither siblings nor metadata, so
@@ -197,11 +198,20 @@ bool holds_data(const std::string& file) {
   return file != "-" && !error && size > 0;
 }
 
-int run_export(const ExportArguments& arguments) {
+/// A bucket whose kind cannot be read counts as strong: the export then fails rather than be torn.
+bool is_eventual(BatchClient& batches, const std::string& bucket) {
+  const std::optional<Json> properties = batches.bucket_properties(bucket);
+  return properties && properties->value("conflict", "") != "strong";
+}
+
+int run_export(ExportArguments arguments) {
+  arguments.snapshot = arguments.wants_snapshot.value_or(!arguments.partial);
   if (arguments.table) return export_table(arguments, *arguments.table, arguments.file);
   Result<client::Client> client = client_for(arguments.reach);
   if (!client) return tell_failure(client.error(), false);
   BatchClient batches(*client, arguments.reach.timeout_ms);
+  if (!arguments.wants_snapshot && is_eventual(batches, arguments.bucket))
+    arguments.snapshot = false;
   const Result<std::unique_ptr<OutputFile>> file = OutputFile::open(arguments.file);
   if (!file) return tell_failure(file.error(), false);
   std::uint64_t written = 0;
@@ -236,14 +246,17 @@ void add_export(CLI::App& app, Chosen& chosen) {
   arguments->must_be_complete = true;
   CLI::App& command = add_command(app, "export", "Export a bucket as newline-delimited JSON",
                                   "  ouro export cities --file cities.ndjson\n"
-                                  "  ouro export accounts --snapshot --file accounts.ndjson\n"
                                   "  ouro export --table orders --file orders.json.gz");
   add_range(command, *arguments);
   command
       .add_option("--file", arguments->file,
                   "Output file, replaced only if the export succeeds; - for standard output")
       ->capture_default_str();
-  command.add_flag("--snapshot", arguments->snapshot, "Export a strong bucket as of one instant")
+  command
+      .add_flag_function(
+          "--snapshot,!--no-snapshot",
+          [arguments](std::int64_t count) { arguments->wants_snapshot = count > 0; },
+          "Export a strong bucket as of one instant, which is the default")
       ->excludes("--partial");
   command.add_flag("--unordered", arguments->unordered,
                    "Export in the order of storage, which needs far fewer disk reads");

@@ -24,7 +24,8 @@ namespace {
 struct QueryArguments {
   Reach reach;
   std::string bucket, index, query, scope, consistency;
-  bool scan = false, snapshot = false;
+  bool scan = false;
+  std::optional<bool> snapshot;
 };
 
 Request query_request(const QueryArguments& arguments, const JsonValue& query) {
@@ -37,7 +38,7 @@ Request query_request(const QueryArguments& arguments, const JsonValue& query) {
   };
   add("scope=", arguments.scope);
   add("consistency=", arguments.consistency);
-  add("snapshot=", arguments.snapshot ? "1" : "");
+  if (arguments.snapshot) add("snapshot=", *arguments.snapshot ? "1" : "0");
   append_json(request.body, query);
   request.fields.emplace_back("Content-Type", "application/json");
   return request;
@@ -262,7 +263,10 @@ void add_query(CLI::App& app, Chosen& chosen) {
                    "group_by; without a limit, "
                    "all matches are listed");
   query.add_flag("--scan", arguments->scan, "Use no index, and read every key");
-  query.add_flag("--snapshot", arguments->snapshot, "Strong buckets: all pages show one moment");
+  query.add_flag_function(
+      "--snapshot,!--no-snapshot",
+      [arguments](std::int64_t count) { arguments->snapshot = count > 0; },
+      "Strong buckets: all pages show one moment, which is the default for totals");
   query.add_option("--consistency", arguments->consistency, "one, quorum, all or strict")
       ->check(CLI::IsMember({"one", "quorum", "all", "strict"}));
   add_scope(query, arguments->scope);

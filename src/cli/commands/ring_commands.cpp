@@ -140,6 +140,11 @@ std::string replication_line(client::Client& client, const Reach& reach) {
 }
 
 /// No request for the ring changes anything, whatever its method.
+bool is_safe(std::string_view json) {
+  const Json outage = Json::parse(json, nullptr, false);
+  return outage.is_object() && outage.value("safe", true);
+}
+
 int ask_about_ring(const Reach& reach, const Request& request,
                    Result<std::string> (*render)(std::string_view)) {
   return with_client(reach, request, [&](client::Client& client) -> int {
@@ -149,8 +154,31 @@ int ask_about_ring(const Reach& reach, const Request& request,
     if (!text) return tell_failure(text.error(), false);
     print_text(*text);
     if (render == ring_text && !reach.json) print_text(replication_line(client, reach));
-    return done;
+    return render == outage_text && !is_safe(answer->body) ? failed : done;
   });
+}
+
+/// Empty for no buckets.
+std::string affected_buckets(const Json& list) {
+  std::vector<std::string> names = list.value("buckets", std::vector<std::string>());
+  if (list.value("buckets_truncated", false)) names.emplace_back("more");
+  if (list.value("defaults", false)) names.insert(names.begin(), "all unconfigured buckets");
+  if (list.value("metadata", false)) names.emplace_back("the cluster's metadata");
+  return escaped(fmt::format("{}", fmt::join(names, ", ")));
+}
+
+std::string stop_verdict(const Json& outage) {
+  std::string text;
+  if (const Json unready = outage.value("unready", Json::array()); !unready.empty())
+    text += "Catching up or not responding: " + joined(unready) + "\n";
+  if (const std::string names =
+          affected_buckets(outage.value("tolerating_no_stop", Json::object()));
+      !names.empty())
+    text += "Unavailable during any stop, also on a healthy cluster: " + names + "\n";
+  if (!outage.value("safe", true))
+    text += "The stop is not safe. These would lose a quorum: " +
+            affected_buckets(outage.at("losing_quorum")) + "\n";
+  return text.empty() ? text : "\n" + text;
 }
 
 }  // namespace
@@ -200,9 +228,12 @@ Result<std::string> outage_text(std::string_view json) try {
          arcs_text(of.at("no_reads"), total), arcs_text(of.at("no_writes"), total),
          arcs_text(of.at("no_replica"), total), std::move(buckets)});
   }
+  std::string down = joined(outage.at("down"));
+  if (const Json others = outage.value("already_down", Json::array()); !others.empty())
+    down += " and, already, " + joined(others);
   return fmt::format(
-      "Arcs still available with {} down (DATA: at least one replica is up):\n\n{}{}",
-      joined(outage.at("down")), aligned(rows), shard_outage_text(outage));
+      "Arcs still available with {} down (DATA: at least one replica is up):\n\n{}{}{}", down,
+      aligned(rows), shard_outage_text(outage), stop_verdict(outage));
 } catch (const Json::exception&) {
   return not_understood();
 }
@@ -222,7 +253,7 @@ void add_ring(CLI::App& app, Chosen& chosen) {
   locate.add_option("KEY", ring->key)->required();
   CLI::App& what_if = add_command(
       command, "what-if", "Predict the effect of node failures or of a topology change",
-      "  ouro ring what-if --down n1 --down n2      availability with two nodes down\n"
+      "  ouro ring what-if --down n1 --down n2      fails if it is not safe to stop both now\n"
       "  ouro ring what-if --join b --join b:2      data moved to two new nodes in zone b\n"
       "  ouro ring what-if --leave n3");
   auto* const down = what_if.add_option("--down", ring->down, "Assume that this node is down");

@@ -97,18 +97,22 @@ int for_each_key(const ScanArguments& scan, bool values,
   Result<client::Client> client = client_for(scan.reach);
   if (!client) return tell_failure(client.error(), false);
   const std::string first = first_target(scan, values);
-  std::string order = scan.unordered ? "&order=token" : "";
+  std::string order = scan.unordered && !scan.snapshot ? "&order=token" : "";
   std::uint64_t seen = 0;
   bool warned = false;
   BatchClient pages(*client, scan.reach.timeout_ms);
   for (sdk::Pager pager; pager.more();) {
-    const Result<client::Answer> answer = pages.send({.target = pager.target(first + order)});
+    sdk::Request request{.target = pager.target(first + order)};
+    if (scan.snapshot) request.headers.emplace_back("Prefer", "durable-snapshot");
+    const Result<client::Answer> answer = pages.send(std::move(request));
     // A strong bucket rejects that order, because it is stored by key.
     if (answer && answer->status == 400 && !std::exchange(order, "").empty()) continue;
     if (!answer || !answer->ok()) {
       const int code = tell_failure(answer, false);
       if (answer && answer->code == "quorum_not_met" && scan.offers_partial)
         say("hint: --partial returns the available keys; some may be missing");
+      if (answer && answer->code == "cursor_too_old" && scan.snapshot)
+        say("hint: --no-snapshot exports without one, and may then show parts of transactions");
       return code;
     }
     const Json page = parse_response(answer->body);

@@ -17,7 +17,7 @@ struct ScanArguments {
   std::string bucket, prefix, start, end, scope;
   std::optional<std::uint64_t> limit;
   bool values = false, reverse = false, partial = false;
-  bool snapshot = false;  ///< All pages show one cut of a strong bucket.
+  bool snapshot = false;  ///< All pages show one cut of a strong bucket, also across elections.
   std::string consistency{};
   bool offers_partial = true;  ///< The command has --partial.
   /// Fail instead of warning if a page has Ouro-Missed, unless `partial` is set.

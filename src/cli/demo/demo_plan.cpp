@@ -157,7 +157,7 @@ std::string properties_for_all_regions(const cluster::Settings& settings) {
   std::string layout;
   for (const std::string& name : region_names_of(settings))
     layout += fmt::format("{}{}:{}", layout.empty() ? "" : ",", name, replicas);
-  return Json{{"defaults", {{"regions", layout}}}}.dump();
+  return Json{{"defaults", {{"regions", layout}, {"scope", "local"}}}}.dump();
 }
 
 server::Config config_of(const cluster::Settings& settings, const cluster::Node& node,
@@ -165,7 +165,6 @@ server::Config config_of(const cluster::Settings& settings, const cluster::Node&
   server::Config config;
   config.cluster = settings;
   config.self = node.name;
-  config.require_all_founders = true;
   config.data_dir = node_data_dir(dir, node.name);
   // Several nodes share this machine: each gets one loop and little memory.
   config.loops = 1;

@@ -98,10 +98,10 @@ Status OutputFile::open_replacement() {
                                        std::chrono::system_clock::now().time_since_epoch().count());
   // An unnamed file leaves nothing behind if the process is killed. Naming it later needs /proc.
   int descriptor = ::access("/proc/self/fd", F_OK) == 0
-                       ? ::open(directory.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0666)
+                       ? ::open(directory.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600)
                        : -1;
   if (descriptor < 0) {
-    descriptor = ::open(temporary_.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0666);
+    descriptor = ::open(temporary_.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600);
     named_ = descriptor >= 0;
   }
   if (descriptor >= 0) file_ = ::fdopen(descriptor, "wb");

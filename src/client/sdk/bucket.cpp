@@ -127,18 +127,34 @@ Failure undecodable(const Response& response, std::string message) {
           response.idempotency_key};
 }
 
-/// Writes `change` on the condition, or with the context, of `entry`.
-Outcome<Entry> apply_change(const Bucket& bucket, std::string_view key, const Entry& entry,
-                            Change change, WriteOptions options) {
+/// Gives a key that expires or is deleted between the read and the write the time that it had left.
+std::string fallback_ttl(const Entry& entry) {
+  if (!entry.exists() ||
+      std::ranges::contains(entry.values, std::optional<Expiry>(), &Value::expires))
+    return {};
+  const Expiry latest = *std::ranges::max_element(entry.values, {}, &Value::expires)->expires;
+  const auto left =
+      std::chrono::ceil<std::chrono::seconds>(latest - std::chrono::system_clock::now());
+  return "fallback-ttl=" + std::to_string(std::max<std::int64_t>(left.count(), 1));
+}
+
+}  // namespace
+
+Outcome<Entry> Bucket::apply_change(std::string_view key, const Entry& entry, Change change,
+                                    WriteOptions options) const {
   if (!entry.context.empty())
     options.context = entry.context;
   else if (entry.exists())
     options.if_match = entry.values.front().etag;
   else
     options.if_absent = true;
-  if (change.kind == Change::Kind::remove) {
+  const bool removes = change.kind == Change::Kind::remove;
+  options.keep_ttl = !removes && entry.exists() && !options.ttl && !options.renew;
+  options.renew = false;
+  if (removes) {
     options.lease.clear();
-    const Outcome<void> removed = bucket.remove(key, options);
+    options.ttl.reset();
+    const Outcome<void> removed = remove(key, options);
     if (!removed) return removed.error();
     return Entry();
   }
@@ -146,13 +162,11 @@ Outcome<Entry> apply_change(const Bucket& bucket, std::string_view key, const En
     if (options.content_type.empty()) options.content_type = entry.values.front().content_type;
     if (options.meta.empty()) options.meta = entry.values.front().meta;
   }
-  const Outcome<Written> written = bucket.put(key, change.data, options);
+  const Outcome<Written> written = send_put(key, change.data, options, fallback_ttl(entry));
   if (!written) return written.error();
   return Entry{{{std::move(change.data), options.content_type, written->etag, options.meta}},
                written->context};
 }
-
-}  // namespace
 
 Bucket Bucket::with_timeout(Milliseconds timeout) const {
   Bucket copy = *this;
@@ -166,9 +180,15 @@ Outcome<Entry> Bucket::get(std::string_view key, const ReadOptions& options) con
 
 Outcome<Written> Bucket::put(std::string_view key, std::string value,
                              const WriteOptions& options) const {
+  return send_put(key, std::move(value), options, "");
+}
+
+Outcome<Written> Bucket::send_put(std::string_view key, std::string value,
+                                  const WriteOptions& options, const std::string& prefer) const {
   Outcome<Request> request =
       write_request(*transport_, "PUT", key_path("kv", name_, key), options, fence_header());
   if (!request) return request.error();
+  if (!prefer.empty()) request->headers.emplace_back("Prefer", prefer);
   request->body = std::move(value);
   const Outcome<Response> response = transport_->send(*std::move(request));
   if (!response) return noted(response.error());
@@ -275,6 +295,8 @@ Outcome<Entry> Bucket::update(std::string_view key,
   if (!options.context.empty() || !options.if_match.empty() || options.if_absent ||
       !options.idempotency_key.empty())
     return invalid_call("update sets the context, the condition and the idempotency key itself");
+  if (options.keep_ttl && (options.ttl || options.renew))
+    return invalid_call("keep_ttl excludes ttl and renew");
   const TimePoint deadline = std::chrono::steady_clock::now() + transport_->timeout();
   bool indeterminate = false;
   for (unsigned conflicts = 1;; ++conflicts) {
@@ -285,7 +307,7 @@ Outcome<Entry> Bucket::update(std::string_view key,
     if (state) {
       Change change = function(*state);
       if (change.kind == Change::Kind::keep) return state;
-      state = apply_change(pinned, key, *state, std::move(change), options);
+      state = pinned.apply_change(key, *state, std::move(change), options);
       if (state) return state;
     }
     Failure failure = state.error();

@@ -43,7 +43,7 @@ Outcome<Client> Client::open(const ClientOptions& options) {
   };
   Result<std::vector<client::Endpoint>> seeds = client::parse_endpoints(options.nodes, uses_tls);
   if (!seeds) return invalid_call(seeds.error().message);
-  return Client(std::make_shared<Transport>(std::move(checked), *std::move(seeds)));
+  return Client(std::make_shared<Transport>(std::move(checked), client::with_each_address(*seeds)));
 }
 
 Outcome<Bucket> Client::create_bucket(std::string name, const BucketProperties& properties) const {
@@ -60,7 +60,8 @@ void Client::close() const { transport_->close(); }
 
 std::vector<std::string> Client::nodes() const {
   std::vector<std::string> urls;
-  for (const client::Endpoint& node : transport_->nodes()) urls.push_back(node.url());
+  for (const client::Endpoint& node : transport_->nodes())
+    if (node.address <= 1) urls.push_back(node.url());
   return urls;
 }
 

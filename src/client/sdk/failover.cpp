@@ -34,7 +34,7 @@ void keep_failure(std::optional<Result<client::Answer>>& kept, Result<client::An
 Result<client::Answer> Failover::try_unless_hung(const client::Endpoint& node, Request request) {
   const std::function<bool()> cancelled = std::move(request.cancelled);
   const auto is_alternative = [&](const client::Endpoint& other) {
-    return other.url() != node.url() &&
+    return other.id() != node.id() &&
            transport_.probe(other, Transport::probe_timeout, cancelled) == Liveness::responds;
   };
   TimePoint next_probe = std::chrono::steady_clock::now() + probe_interval * 9 / 10;

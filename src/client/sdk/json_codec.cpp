@@ -123,6 +123,7 @@ Json operation_json(const Operation& operation) {
   };
   object["op"] = verbs.at(static_cast<std::size_t>(operation.kind));
   if (operation.keys_only) object["keys_only"] = true;
+  if (operation.all) object["all"] = true;
   if (operation.kind == Kind::put || operation.kind == Kind::append)
     object["value_base64"] = encode_base64(operation.value, Base64::standard);
   if (operation.kind == Kind::patch) object["value"] = operation.value;

@@ -25,7 +25,7 @@ std::vector<client::Endpoint> shuffled(std::vector<client::Endpoint> nodes) {
 
 NodePool::NodePool(std::vector<client::Endpoint> seeds, std::size_t idle_per_node_max)
     : idle_per_node_max_(idle_per_node_max), nodes_(std::move(seeds)) {
-  for (const client::Endpoint& seed : nodes_) seed_urls_.insert(seed.url());
+  for (const client::Endpoint& seed : nodes_) seed_ids_.insert(seed.id());
 }
 
 std::optional<client::Endpoint> NodePool::pick(const std::set<std::string>& excluded,
@@ -33,46 +33,46 @@ std::optional<client::Endpoint> NodePool::pick(const std::set<std::string>& excl
   const std::lock_guard guard(mutex_);
   std::optional<client::Endpoint> best;
   for (const client::Endpoint& node : nodes_) {
-    const std::string url = node.url();
-    if (excluded.contains(url)) continue;
-    if (best && preferred_.contains(best->url()) && !preferred_.contains(url)) continue;
-    if (!failed_on.contains(url)) return node;
-    if (!best || failed_on.count(url) < failed_on.count(best->url())) best = node;
+    const std::string id = node.id();
+    if (excluded.contains(id)) continue;
+    if (best && preferred_.contains(best->id()) && !preferred_.contains(id)) continue;
+    if (!failed_on.contains(id)) return node;
+    if (!best || failed_on.count(id) < failed_on.count(best->id())) best = node;
   }
   return best;
 }
 
 void NodePool::report_failure(const client::Endpoint& node) {
   const std::lock_guard guard(mutex_);
-  const auto failed = std::ranges::find(nodes_, node.url(), &client::Endpoint::url);
+  const auto failed = std::ranges::find(nodes_, node.id(), &client::Endpoint::id);
   if (failed != nodes_.end()) std::rotate(failed, failed + 1, nodes_.end());
-  if (preferred_.contains(node.url())) failed_.insert(node.url());
+  if (preferred_.contains(node.id())) failed_.insert(node.id());
   order_by_preference();
 }
 
 void NodePool::report_success() {
   const std::lock_guard guard(mutex_);
   // A success elsewhere does not show that the preferred nodes are back.
-  if (!failed_.empty() && preferred_.contains(nodes_.front().url())) failed_.clear();
+  if (!failed_.empty() && preferred_.contains(nodes_.front().id())) failed_.clear();
 }
 
 void NodePool::prefer(const std::vector<client::Endpoint>& nodes) {
   const std::lock_guard guard(mutex_);
   preferred_.clear();
   failed_.clear();
-  for (const client::Endpoint& node : nodes) preferred_.insert(node.url());
+  for (const client::Endpoint& node : nodes) preferred_.insert(node.id());
   order_by_preference();
 }
 
 bool NodePool::has_left_preferred() const {
   const std::lock_guard guard(mutex_);
-  return !preferred_.empty() && !preferred_.contains(nodes_.front().url());
+  return !preferred_.empty() && !preferred_.contains(nodes_.front().id());
 }
 
 void NodePool::order_by_preference() {
   if (preferred_.empty()) return;
   std::ranges::stable_partition(nodes_, [this](const client::Endpoint& node) {
-    return preferred_.contains(node.url()) && !failed_.contains(node.url());
+    return preferred_.contains(node.id()) && !failed_.contains(node.id());
   });
 }
 
@@ -84,16 +84,16 @@ std::vector<client::Endpoint> NodePool::nodes() const {
 void NodePool::report_responsive(const client::Endpoint& node, bool responsive) {
   const std::lock_guard guard(mutex_);
   if (responsive)
-    unresponsive_.erase(node.url());
+    unresponsive_.erase(node.id());
   else
-    unresponsive_.insert(node.url());
+    unresponsive_.insert(node.id());
 }
 
 std::vector<client::Endpoint> NodePool::failover_order(std::size_t first) const {
   const std::lock_guard guard(mutex_);
   std::vector<client::Endpoint> order = nodes_;
   const auto end = std::stable_partition(order.begin(), order.end(), [this](const auto& node) {
-    return !unresponsive_.contains(node.url());
+    return !unresponsive_.contains(node.id());
   });
   if (const auto count = end - order.begin(); count > 0)
     std::rotate(order.begin(), order.begin() + static_cast<std::ptrdiff_t>(first) % count, end);
@@ -104,15 +104,14 @@ void NodePool::set_members(const client::Endpoint& source,
                            const std::vector<client::Endpoint>& members) {
   const std::lock_guard guard(mutex_);
   std::set<std::string> listed;
-  for (const client::Endpoint& node : nodes_) listed.insert(node.url());
-  std::set<std::string> urls = seed_urls_;
+  for (const client::Endpoint& node : nodes_) listed.insert(node.id());
+  std::set<std::string> ids = seed_ids_;
   for (const client::Endpoint& member : members) {
     if (!is_safe_member(source, member)) continue;
-    if (urls.insert(member.url()).second && !listed.contains(member.url()))
-      nodes_.push_back(member);
+    if (ids.insert(member.id()).second && !listed.contains(member.id())) nodes_.push_back(member);
   }
-  std::erase_if(nodes_, [&urls](const auto& node) { return !urls.contains(node.url()); });
-  std::erase_if(connections_, [&urls](const auto& entry) { return !urls.contains(entry.first); });
+  std::erase_if(nodes_, [&ids](const auto& node) { return !ids.contains(node.id()); });
+  std::erase_if(connections_, [&ids](const auto& entry) { return !ids.contains(entry.first); });
 }
 
 bool NodePool::claim_discovery(TimePoint now, Milliseconds interval) {
@@ -129,7 +128,7 @@ void NodePool::schedule_discovery(TimePoint when) {
 
 NodePool::Connection NodePool::take_connection(const client::Endpoint& node, bool fresh) {
   const std::lock_guard guard(mutex_);
-  Connections& connections = connections_[node.url()];
+  Connections& connections = connections_[node.id()];
   while (!fresh && !connections.idle.empty()) {
     Connection connection = std::move(connections.idle.back());
     connections.idle.pop_back();
@@ -140,13 +139,13 @@ NodePool::Connection NodePool::take_connection(const client::Endpoint& node, boo
 
 void NodePool::return_connection(const client::Endpoint& node, Connection connection) {
   const std::lock_guard guard(mutex_);
-  Connections& connections = connections_[node.url()];
+  Connections& connections = connections_[node.id()];
   if (connection.generation == connections.generation &&
       connections.idle.size() < idle_per_node_max_)
     connections.idle.push_back(std::move(connection));
   std::size_t total = 0;
   std::vector<Connection>* largest = &connections.idle;
-  for (auto& [url, each] : connections_) {
+  for (auto& [id, each] : connections_) {
     total += each.idle.size();
     if (each.idle.size() > largest->size()) largest = &each.idle;
   }
@@ -156,7 +155,7 @@ void NodePool::return_connection(const client::Endpoint& node, Connection connec
 void NodePool::drop_connections(const client::Endpoint& node, TimePoint now) {
   std::vector<Connection> dropped;  // closed after the mutex is released
   const std::lock_guard guard(mutex_);
-  Connections& connections = connections_[node.url()];
+  Connections& connections = connections_[node.id()];
   if (now < connections.next_drop) return;
   connections.next_drop = now + drop_interval;
   ++connections.generation;
@@ -165,7 +164,7 @@ void NodePool::drop_connections(const client::Endpoint& node, TimePoint now) {
 
 void NodePool::close_connections() {
   const std::lock_guard guard(mutex_);
-  for (auto& [url, connections] : connections_) {
+  for (auto& [id, connections] : connections_) {
     ++connections.generation;
     connections.idle.clear();
   }

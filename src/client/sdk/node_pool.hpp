@@ -47,7 +47,7 @@ class NodePool {
   void report_failure(const client::Endpoint& node);
   void report_success();
   std::vector<client::Endpoint> nodes() const;
-  bool is_seed(const client::Endpoint& node) const { return seed_urls_.contains(node.url()); }
+  bool is_seed(const client::Endpoint& node) const { return seed_ids_.contains(node.id()); }
 
   /// Records whether the last attempt on `node` got a response.
   void report_responsive(const client::Endpoint& node, bool responsive);
@@ -86,7 +86,7 @@ class NodePool {
   static constexpr Milliseconds drop_interval = std::chrono::seconds(5);
 
   const std::size_t idle_per_node_max_;
-  std::set<std::string> seed_urls_;
+  std::set<std::string> seed_ids_;
   mutable std::mutex mutex_;             // guards everything below
   std::vector<client::Endpoint> nodes_;  // the node in use is first, the latest to fail is last
   std::set<std::string> unresponsive_;   // URLs

@@ -35,7 +35,7 @@ Outcome<QueryPage> read_query_page(Transport& transport, const std::string& buck
                   .headers = {{"Content-Type", "application/json"}},
                   .body = *std::move(body)};
   add_parameter(request.target, "consistency", options.consistency);
-  if (options.snapshot) add_parameter(request.target, "snapshot", "1");
+  if (options.snapshot) add_parameter(request.target, "snapshot", *options.snapshot ? "1" : "0");
   const Outcome<Response> response = transport.send(std::move(request));
   if (!response) return response.error();
   Outcome<QueryPage> page =

@@ -222,8 +222,8 @@ Outcome<Response> Transport::send(Request request) {
     if (last->code == "wrong_cluster") follow_seeds(node, call);
     if (indeterminate && request.at_most_once) break;
     permit.reset();
-    progress.failed_on.insert(node.url());
-    if (failed->retry == FailedAttempt::Retry::elsewhere) progress.excluded.insert(node.url());
+    progress.failed_on.insert(node.id());
+    if (failed->retry == FailedAttempt::Retry::elsewhere) progress.excluded.insert(node.id());
     if (plan->rerouted && !response) continue;  // the node in use has not failed
     progress.reconnect = needs_reconnect(*last, request.long_poll);
     if (!pause_for_retry(request, latest, progress, deadline)) break;
@@ -248,7 +248,7 @@ std::optional<Transport::Plan> Transport::plan_attempt(const Request& request,
   const Milliseconds call_timeout = request.timeout.value_or(timeout_);
   // The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
   const Milliseconds full = std::min(call_timeout, options().attempt_timeout);
-  if (!routed || routed->url() == in_use->url())
+  if (!routed || routed->id() == in_use->id())
     return Plan{*std::move(in_use), full, progress.reconnect};
   const Milliseconds limit = routed_attempt_limit(
       call_timeout, call.route.kind == Route::Kind::read, shared_->discovery.round_trip());
@@ -289,6 +289,7 @@ net::HttpClientRequest Transport::request_to(const client::Endpoint& node) const
   net::HttpClientRequest http;
   http.host = node.host;
   http.port = node.port;
+  http.address = node.address;
   if (node.tls)
     http.tls = net::HttpClientTls{options().ca_file, options().cert_file, options().key_file};
   return http;

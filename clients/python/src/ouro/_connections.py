@@ -1,4 +1,4 @@
-"""The connections to one address."""
+"""The connections to one node, whose name may have several addresses."""
 import time
 import weakref
 from collections import deque
@@ -9,11 +9,13 @@ from ._runtime import Destination, Limit, Runtime, Stream, StreamError
 from ._tls import TlsSource
 
 DROP_INTERVAL_SECONDS = 5  # an overloaded node times out too, and must not get a handshake for every request
+FAILED_ADDRESSES_MAX = 64
 
 
 @dataclass
 class Connection:
     stream: Stream
+    address: str
     generation: int
     idle_seconds: int = 0  # how long it may be idle; 0 if it cannot take another request
     idle_since: float = 0  # wall time, because the monotonic clock stops while the machine is suspended
@@ -43,6 +45,7 @@ class Connections:
         self._idle: deque[Connection] = deque()
         self._generation = 0  # connections of an earlier one are not reused
         self._next_drop = 0.0
+        self._failed: tuple[str, ...] = ()  # the addresses to try last, the latest failure at the end
         weakref.finalize(self, _close_all, self._idle)
 
     async def take(self, fresh: bool, limit: Limit) -> Connection:
@@ -52,10 +55,12 @@ class Connections:
             if connection.generation == generation and connection.is_usable:
                 return connection
             connection.stream.close()
-        return Connection(await self._connect(limit), generation)
+        return await self._connect(generation, limit)
 
     def release(self, connection: Connection) -> None:
         connection.idle_since = time.time()
+        if not connection.idle_seconds:
+            self._note_failure(connection.address)
         if connection.idle_seconds and connection.generation == self._generation and len(self._idle) < self._idle_max:
             self._idle.append(connection)
         else:
@@ -81,12 +86,19 @@ class Connections:
         self._generation += 1
         _close_all(self._idle)
 
-    async def _connect(self, limit: Limit) -> Stream:
+    def _note_failure(self, address: str) -> None:
+        self._failed = (*[each for each in self._failed if each != address], address)[-FAILED_ADDRESSES_MAX:]
+
+    async def _connect(self, generation: int, limit: Limit) -> Connection:
         host, tls = self._node.host, self._tls.current() if self._node.tls else None
         failure = StreamError("the name has no address")
-        for address in [host] if is_numeric(host) else await self._runtime.resolve(host, limit):
+        addresses = [host] if is_numeric(host) else await self._runtime.resolve(host, limit)
+        ranks = {address: rank for rank, address in enumerate(self._failed, 1)}
+        for address in sorted(addresses, key=lambda each: ranks.get(each, 0)):
             try:
-                return await self._runtime.connect(Destination(address, self._node.port, tls, self._node.name), limit)
+                stream = await self._runtime.connect(Destination(address, self._node.port, tls, self._node.name), limit)
+                return Connection(stream, address, generation)
             except StreamError as error:
+                self._note_failure(address)
                 failure = failure if failure.code == "untrusted" else error
         raise failure

@@ -15,6 +15,7 @@ from ._topology import CLUSTER_PROBE_PATH, TOPOLOGY_PATH, Topology, is_read_only
 
 TIMEOUT_SECONDS = 2
 PROBE_WAIT_SECONDS = 0.01
+GRACE_SECONDS = 0.25  # for which a read may outlast its call's timeout
 # A region must be this much nearer than one that is listed before it, so that clients with the same seeds agree.
 DISTANCE_MARGIN_SECONDS = 0.005
 
@@ -35,8 +36,14 @@ class Call:
     attempt: Callable[[Node, Request], Awaitable[Response | FailedAttempt]]
     report_wrong_cluster: Callable[["Call", Node], Awaitable[None]]
 
+    @property
+    def read_timeout(self) -> float:
+        """The most that a read may take if it starts now."""
+        return min(self.timeout, max(self.deadline - time.monotonic(), 0) + GRACE_SECONDS)
+
     async def get(self, node: Node, path: str, timeout: float = TIMEOUT_SECONDS) -> Response | FailedAttempt:
-        request = Request("GET", path, sends_timeout=False, timeout=min(timeout, self.timeout), stop=self.request.stop)
+        request = Request("GET", path, sends_timeout=False, timeout=min(timeout, self.read_timeout),
+                          stop=self.request.stop)
         return await self.attempt(node, request)
 
     async def topology(self, node: Node, timeout: float = TIMEOUT_SECONDS) -> Topology | FailedAttempt:
@@ -113,7 +120,7 @@ class Discovery:
             self._router.report_response(node, is_read_only(outcome.headers), time.monotonic())
         if call.route.kind == "change":
             self._router.report_change(time.monotonic())
-        if call.request.urgent:
+        if call.request.urgent or time.monotonic() >= call.deadline:
             return
         if self._nodes.claim_discovery():
             await self._refresh_members(call, node)

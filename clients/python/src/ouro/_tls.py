@@ -55,6 +55,8 @@ class TlsSource:
     def _load(self) -> ssl.SSLContext:
         ca_file, cert_file, key_file = self._paths
         context = ssl.create_default_context(cafile=ca_file)
+        # Nodes, curl and the command accept a CA without key usages, as a plain `openssl req -x509` makes it.
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
         if cert_file:
             context.load_cert_chain(cert_file, key_file, password="")  # an encrypted key fails instead of prompting
         return context

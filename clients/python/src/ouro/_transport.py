@@ -180,8 +180,10 @@ class Transport:
         routed = await discovery.route(call) if discovery else None
         if not (in_use := self.nodes.pick(progress.excluded, progress.failed_on)):
             return None
-        # The last attempt is not cut short: that would turn a clean refusal into an unknown outcome.
         attempt = self._attempt_on(routed or in_use, call.request)
+        # The last attempt of a write is not cut short: that would turn a clean refusal into an unknown outcome.
+        if not call.request.writes:
+            attempt.timeout = min(attempt.timeout, call.read_timeout)
         if discovery and attempt.node != in_use:
             limit = routed_attempt_limit(call.timeout, call.route.kind == "read", discovery.round_trip)
             if limit < attempt.timeout and call.request.body_size > SMALL_BODY_BYTES_MAX:

@@ -80,10 +80,7 @@ class AsyncBucket:
 
     async def put(self, key: Data, value: Data, options: WriteOptions = WriteOptions(), *,
                   timeout: float | None = None) -> Written:
-        request = self._write_request("PUT", key, options, timeout)
-        request.body = value_bytes(value, "use put_json() to store it as JSON")
-        response = await self._send(request)
-        return Written(_etag_of(response), response.headers.get("ouro-context", ""))
+        return await self._put(key, value_bytes(value, "use put_json() to store it as JSON"), options, timeout)
 
     async def put_json(self, key: Data, value: object, options: WriteOptions = WriteOptions(), *,
                        timeout: float | None = None) -> Written:
@@ -144,6 +141,8 @@ class AsyncBucket:
         """`function` may be a coroutine function."""
         if options.context or options.if_match or options.if_absent or options.idempotency_key:
             raise ValueError("update sets the context, the condition and the idempotency key itself")
+        if options.renew and options.keep_ttl:
+            raise ValueError("renew and keep_ttl exclude each other")
         deadline, indeterminate = time.monotonic() + self._transport.timeout(timeout), False
         for conflicts in itertools.count(1):
             pinned = copy.copy(self)
@@ -206,18 +205,18 @@ class AsyncBucket:
     def query(self, index: str | None, where: Where | None = None, *, prefix: Data = b"", reverse: bool = False,
               fields: Sequence[str] | None = None, limit: int | None = None, cursor: str = "", page_size: int = 100,
               consistency: str = "", snapshot: bool = False, timeout: float | None = None) -> AsyncQuery:
-        requests = QueryRequests(self.name, index, where, prefix, consistency, timeout, snapshot)
+        requests = QueryRequests(self.name, index, where, prefix, consistency, timeout, snapshot or None)
         return AsyncQuery(self._transport, requests, reverse=reverse, fields=fields, limit=limit, cursor=cursor,
                           page_size=page_size)
 
     async def count(self, index: str | None, where: Where | None = None, *, prefix: Data = b"", consistency: str = "",
-                    snapshot: bool = False, timeout: float | None = None) -> int:
+                    snapshot: bool | None = None, timeout: float | None = None) -> int:
         requests = QueryRequests(self.name, index, where, prefix, consistency, timeout, snapshot)
         return (await read_totals(self._transport, requests)).count
 
     async def aggregate(self, index: str | None, where: Where | None = None, *, sum: str | None = None,
                         min: str | None = None, max: str | None = None, group_by: str | None = None, prefix: Data = b"",
-                        consistency: str = "", snapshot: bool = False, timeout: float | None = None) -> Totals:
+                        consistency: str = "", snapshot: bool | None = None, timeout: float | None = None) -> Totals:
         requests = QueryRequests(self.name, index, where, prefix, consistency, timeout, snapshot)
         return await read_totals(self._transport, requests, sum=sum, min=min, max=max, group_by=group_by)
 
@@ -312,6 +311,17 @@ class AsyncBucket:
             report_warning(f"a field or member that was removed in {self.name} can return")
         return response
 
+    async def _put(self, key: Data, data: bytes, options: WriteOptions, timeout: float | None,
+                   read: Sequence[Value] = ()) -> Written:
+        """If the values that were `read` are gone meanwhile, the key gets the time that they had left."""
+        request = self._write_request("PUT", key, options, timeout)
+        request.body = data
+        expiries = [value.expires.timestamp() for value in read if value.expires]
+        if options.keep_ttl and read and len(expiries) == len(read):
+            request.headers["Prefer"] = f"fallback-ttl={max(math.ceil(max(expiries) - time.time()), 1)}"
+        response = await self._send(request)
+        return Written(_etag_of(response), response.headers.get("ouro-context", ""))
+
     async def _apply(self, key: Data, entry: Entry, change: Data | Change, options: WriteOptions,
                      timeout: float | None) -> Entry:
         """Writes `change` on the condition, or with the context, of `entry`."""
@@ -323,10 +333,12 @@ class AsyncBucket:
         else:
             options = dataclasses.replace(options, if_match=newest.etag, if_absent=not entry.values)
         if isinstance(change, Change):
-            await self.delete(key, dataclasses.replace(options, lease=""), timeout=timeout)
+            await self.delete(key, dataclasses.replace(options, lease="", ttl=None, keep_ttl=False, renew=False),
+                              timeout=timeout)
             return Entry()
+        keeps_lifetime = bool(entry.values) and options.ttl is None and not options.renew
         options = dataclasses.replace(options, content_type=options.content_type or newest.content_type,
-                                      meta=options.meta or newest.meta)
+                                      meta=options.meta or newest.meta, keep_ttl=keeps_lifetime, renew=False)
         data = value_bytes(change, "return json.dumps(value), or a Change")
-        written = await self.put(key, data, options, timeout=timeout)
+        written = await self._put(key, data, options, timeout, entry.values)
         return Entry((Value(data, options.content_type, written.etag, options.meta),), written.context)

@@ -114,7 +114,7 @@ class Bucket:
 
         In a strong bucket this is a compare-and-set, and `function` runs again after each conflict. Elsewhere
         `function` gets all siblings, and its result replaces exactly those. The newest value's content type and
-        metadata are kept unless `options` has others. The expiry is kept with `keep_ttl`.
+        metadata are kept unless `options` has others. So are the expiry and the lease, unless it has `ttl` or `renew`.
 
         For a document, a counter or a set it raises NotApplied with wrong_type and does not call `function`, because
         its write could overwrite a concurrent change.
@@ -160,17 +160,18 @@ class Bucket:
                                       timeout=timeout))
 
     def count(self, index: str | None, where: Where | None = None, *, prefix: Data = b"", consistency: str = "",
-              snapshot: bool = False, timeout: float | None = None) -> int:
-        """The number of keys that query() would list. The timeout applies to each of its requests.
+              snapshot: bool | None = None, timeout: float | None = None) -> int:
+        """The number of keys that query() would list; without an index and conditions, of all keys.
 
-        Where a query would set Query.missed, this logs a warning.
+        In a strong bucket it is that of one moment, unless `snapshot` is False. The timeout applies to each of its
+        requests. Where a query would set Query.missed, this logs a warning.
         """
         return run(self._core.count(index, where, prefix=prefix, consistency=consistency, snapshot=snapshot,
                                     timeout=timeout))
 
     def aggregate(self, index: str | None, where: Where | None = None, *, sum: str | None = None,
                   min: str | None = None, max: str | None = None, group_by: str | None = None, prefix: Data = b"",
-                  consistency: str = "", snapshot: bool = False, timeout: float | None = None) -> Totals:
+                  consistency: str = "", snapshot: bool | None = None, timeout: float | None = None) -> Totals:
         """Like count(), and also totals the values at the paths `sum`, `min` and `max`. Numbers are exact.
 
         With `group_by`, the result has the same for each value of that path, for up to 1,000 values.

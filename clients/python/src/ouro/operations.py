@@ -86,8 +86,13 @@ class Op:
 
     @staticmethod
     def delete_range(keys: KeyRange) -> "Op":
-        """Transactions only. The Result has the `count` of deleted keys."""
+        """Transactions only. The Result has the `count` of deleted keys. A range without bounds is rejected."""
         return Op("delete", b"", {}, keys)
+
+    @staticmethod
+    def delete_all() -> "Op":
+        """Like delete_range(), for every key of the bucket."""
+        return Op("delete", b"", {"all": True}, KeyRange())
 
     def to_json(self) -> Json:
         return {"op": self.verb, **_subject_of(self.key, self.range), **self.fields}

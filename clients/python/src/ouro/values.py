@@ -79,8 +79,8 @@ class WriteOptions:
     content_type: str = ""
     meta: Mapping[str, str] = field(default_factory=dict)
     ttl: int | None = None  # seconds; 0 means never. For a patch, an add or an append, only if it creates the key
-    keep_ttl: bool = False  # a key that exists keeps its expiry, and a new one gets the bucket's TTL
-    renew: bool = False  # for a patch: its TTL applies to the whole document, also if that exists
+    keep_ttl: bool = False  # a key that exists keeps its expiry and lease, and a new one gets the bucket's TTL
+    renew: bool = False  # a patch or an update() applies its TTL, or the bucket's, also if the key exists
 
     # Eventually consistent buckets only.
     context: str = ""  # replace exactly the values of the Entry that had this context; not in typed buckets

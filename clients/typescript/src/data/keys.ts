@@ -105,8 +105,16 @@ export async function getKey<T>(
   return { entry, type: reply.headers.get('Ouro-Type') };
 }
 
-export async function putKey(target: Target, key: Data, value: Data, options: WriteOptions): Promise<Written> {
-  return versionOf(await sendFenced(target, { ...writeRequest(target, 'PUT', key, options), body: toBytes(value) }));
+export async function putKey(
+  target: Target,
+  key: Data,
+  value: Data,
+  options: WriteOptions,
+  prefer?: string,
+): Promise<Written> {
+  const request = writeRequest(target, 'PUT', key, options);
+  const headers = { ...request.headers, Prefer: prefer };
+  return versionOf(await sendFenced(target, { ...request, headers, body: toBytes(value) }));
 }
 
 export async function patchKey(

@@ -99,8 +99,13 @@ export const Op = {
     return { op: 'get', ...rangeFields(range), keys_only: options.keysOnly };
   },
 
-  /** Transactions only. The result has the `count` of deleted keys. */
+  /** Transactions only. The result has the `count` of deleted keys. A range without bounds is rejected. */
   deleteRange(range: KeyRange): Op {
     return { op: 'delete', ...rangeFields(range) };
+  },
+
+  /** Like deleteRange, for every key of the bucket. */
+  deleteAll(): Op {
+    return { op: 'delete', all: true };
   },
 };

@@ -15,9 +15,9 @@ export interface WriteOptions extends ReadOptions {
   contentType?: string;
   /** Names are stored in lower case. */
   meta?: Readonly<Record<string, string>>;
-  /** 0 means never, and "keep" leaves the expiry unchanged. A patch or an add applies it only to a new key. */
+  /** 0 means never, and "keep" keeps the expiry and the lease. A patch or an add applies it only to a new key. */
   ttlSeconds?: number | 'keep';
-  /** For a patch: its TTL applies to the whole document, also if that exists. */
+  /** A patch or an update applies its TTL, or else the bucket's, also if the key exists. */
   renew?: boolean;
   /** Eventual buckets only: replace exactly the values of the entry that had this context. */
   context?: string;

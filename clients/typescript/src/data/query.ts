@@ -31,7 +31,7 @@ export interface Where {
 export interface CountOptions extends ReadOptions {
   /** A key prefix, for an index with a delimiter or a query without an index. */
   prefix?: string;
-  /** Strong buckets only: all pages show one moment. */
+  /** Strong buckets only: all pages show one moment. By default, only counts and totals do. */
   snapshot?: boolean;
 }
 
@@ -101,7 +101,8 @@ function sender(
 ): (fields: object) => Promise<Reply> {
   const path = index === null ? bucketPath('query', bucket) : indexPath('query', bucket, index);
   const body = { where: copyConditions(where), prefix: options.prefix || undefined };
-  const query = { consistency: options.consistency, snapshot: options.snapshot ? 1 : undefined };
+  const { consistency, snapshot } = options;
+  const query = { consistency, snapshot: snapshot === undefined ? undefined : Number(snapshot) };
   return (fields) => transport.send({ method: 'POST', path, query, json: { ...body, ...fields }, options });
 }
 

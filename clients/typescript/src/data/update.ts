@@ -18,7 +18,7 @@ export const KEEP = Symbol('KEEP');
 /** A new value, DELETE or KEEP. TypeScript widens those two to `symbol` in a function that returns only one of them. */
 export type Change<V> = V | symbol;
 export type Updater<T, V> = (entry: Entry<T>) => Change<V> | Promise<Change<V>>;
-export type UpdateOptions = Omit<WriteOptions, 'context' | 'ifMatch' | 'ifAbsent' | 'idempotencyKey' | 'renew'>;
+export type UpdateOptions = Omit<WriteOptions, 'context' | 'ifMatch' | 'ifAbsent' | 'idempotencyKey'>;
 
 async function read<T>(
   target: Target,
@@ -33,22 +33,36 @@ async function read<T>(
 }
 
 /** The options of a write that replaces exactly the values of `entry`. */
-function replacing({ context, values: [newest] }: Entry, options: UpdateOptions): WriteOptions {
+function replacing({ context, values: [newest] }: Entry, { renew, ...options }: UpdateOptions): WriteOptions {
   return {
     ...options,
+    ttlSeconds: options.ttlSeconds ?? (newest && !renew ? 'keep' : undefined),
     ...(context ? { context } : newest ? { ifMatch: newest.etag } : { ifAbsent: true }),
     contentType: options.contentType ?? newest?.contentType,
     meta: options.meta ?? newest?.meta,
   };
 }
 
-async function write<T>(target: Target, key: Data, change: Change<Data>, options: WriteOptions): Promise<Entry<T>> {
+/** Gives a key that expires or is deleted between the read and the write the time that it had left. */
+function fallbackTtl({ values }: Entry): string | undefined {
+  const expiry = Math.max(...values.map(({ expires }) => expires?.getTime() ?? Infinity));
+  return isFinite(expiry) ? `fallback-ttl=${Math.max(Math.ceil((expiry - Date.now()) / 1000), 1)}` : undefined;
+}
+
+async function write<T>(
+  target: Target,
+  key: Data,
+  entry: Entry,
+  change: Change<Data>,
+  updateOptions: UpdateOptions,
+): Promise<Entry<T>> {
+  const options = replacing(entry, updateOptions);
   if (change === DELETE) {
-    await deleteKey(target, key, { ...options, lease: undefined, meta: undefined });
+    await deleteKey(target, key, { ...options, lease: undefined, meta: undefined, ttlSeconds: undefined });
     return new Entry();
   }
   const bytes = toBytes(change as Data);
-  const { etag, context } = await putKey(target, key, bytes, options);
+  const { etag, context } = await putKey(target, key, bytes, options, fallbackTtl(entry));
   return new Entry([new Value<T>(bytes, { contentType: options.contentType, meta: options.meta, etag })], context);
 }
 
@@ -58,7 +72,8 @@ export async function updateKey<T>(
   updater: Updater<T, Data>,
   options: UpdateOptions,
 ): Promise<Entry<T>> {
-  checkOptions(options, [...VALUE_OPTIONS, ...CALL_OPTIONS]);
+  checkOptions(options, [...VALUE_OPTIONS, ...CALL_OPTIONS, 'renew']);
+  if (options.renew && options.ttlSeconds === 'keep') throw new TypeError('renew and "keep" exclude each other');
   const deadline = target.transport.deadline(options);
   let indeterminate = false;
   const fail = (error: unknown): never => {
@@ -70,7 +85,7 @@ export async function updateKey<T>(
     const change = await updater(entry);
     if (change === KEEP) return entry;
     try {
-      return await write<T>(pinned, key, change, replacing(entry, options));
+      return await write<T>(pinned, key, entry, change, options);
     } catch (error) {
       if (!(error instanceof OuroError)) throw error;
       indeterminate ||= error instanceof OutcomeUnknownError;

@@ -1,4 +1,4 @@
-import { connect, isIP, type Socket } from 'node:net';
+import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
 import { createGunzip, type Gunzip } from 'node:zlib';
 import { BODY_BYTES_MAX } from '../transport/exchange.js';
@@ -67,6 +67,8 @@ function httpClientOn(socket: Socket, connected: Promise<void>, url: URL): HttpC
  */
 export class SocketConnection implements Connection {
   mayHaveSent = false;
+  /** The numeric address that was dialed last. */
+  address: string | undefined;
   readonly #socket: Socket;
   readonly #http: HttpClient;
   /** Rejects the request until its response has been received. */
@@ -81,13 +83,15 @@ export class SocketConnection implements Connection {
     secureContext: SecureContext | undefined,
     /** Of its pool. */
     readonly generation: number,
+    lookup?: LookupFunction,
   ) {
     const usesTls = url.protocol === 'https:';
     const host = url.hostname.replace(/^\[|\]$/g, '');
     const port = Number(url.port) || (usesTls ? 443 : 80);
     this.#socket = usesTls
-      ? connectTls({ host, port, servername: isIP(host) ? undefined : host, secureContext })
-      : connect({ host, port });
+      ? connectTls({ host, port, lookup, servername: isIP(host) ? undefined : host, secureContext })
+      : connect({ host, port, lookup });
+    this.#socket.on('connectionAttempt', (address) => (this.address = address));
     const connected = new Promise<void>((resolve) => {
       this.#socket.once(usesTls ? 'secureConnect' : 'connect', () => {
         this.mayHaveSent = true;

@@ -95,6 +95,13 @@ class Bank(Application):
     def check(self, contents, read):
         return super().check(contents, read) + checks.balanced(contents)
 
+    def check_export(self):
+        """Any thread may call it, also during transfers."""
+        lines = map(json.loads, self.cluster.insist("export", self.name).splitlines())
+        accounts = {line["key"]: [int(line["value"])] for line in lines}
+        self.cluster.report.check("an export has whole transactions", checks.balanced(accounts) +
+                                  [f"it has {len(accounts)} accounts"] * (len(accounts) != self.keys))
+
 
 class Customers(Application):
     properties = "conflict=strong shards=2 watch=true"

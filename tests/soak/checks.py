@@ -89,6 +89,12 @@ def balanced(accounts):
     return [f"the balances add up to {total}, so a transfer is incomplete"] if total else []
 
 
+def no_alert(firing, scraped, nodes):
+    """`firing` has the labels of alerts. Dead letters are no false alarm: the soak's handler rejects some records."""
+    return [f"{alert} has fired" for alert in firing if alert["alertname"] != "OuroTriggerHasDeadLetters"] + \
+        [f"Prometheus has scraped {scraped} of {nodes} nodes"] * (scraped < nodes)
+
+
 def memory(peak, reported_bound, memory_mib):
     """The manual adds large values, watches, connections and idempotency keys to the bound that a node reports."""
     bound = reported_bound + 64 * VALUE_MAX + LOOPS * 64 * MIB + CONNECTIONS_MAX * (320 << 10) + memory_mib * MIB / 8

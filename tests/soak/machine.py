@@ -51,7 +51,7 @@ class Machine(Process):
         self.volume, self.hanging, self.slow = (root / f"{name}.{suffix}" for suffix in ("volume", "hanging", "slow"))
         self.skew, self.space = root / f"{name}.skew", root / f"{name}.space"
         self.environment = {"OURO_BIND": self.host, "OURO_REGION": region, "HANGING": self.hanging, "SLOW": self.slow,
-                            "FULL": self.space, "SKEW": self.skew}
+                            "FULL": self.space, "SKEW": self.skew, "OURO_AUTH_MAX_STALENESS_SECONDS": "300"}
         self.mutex = threading.RLock()  # guards `process`
         self.connections = threading.local()
         self.serving = self.may_exit = False

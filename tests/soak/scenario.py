@@ -10,6 +10,7 @@ import events
 import healing
 import outages
 import tenant_events
+from alerts import Prometheus
 from backups import Backups
 from bystander import Invoices, Notes
 from deployment import MEMORY_MIB, MEMTABLE_MIB, Deployment
@@ -22,6 +23,7 @@ from trigger import Trigger
 from verdict import VerdictAudit
 
 BACKUP_PAUSE = 60
+EXPORT_PAUSE = 15
 CALLS_MIN = 10
 REPORTED_CRASHES = 3
 LOAD_SECONDS = 10  # between the steps of an upgrade, and before the cluster is lost
@@ -59,7 +61,12 @@ class Scenario:
         with following(cluster, mirrors):
             peak_disk = "peak disk", lambda: self.report.check("peak disk", self.disk_problems()), 5
             audit = VerdictAudit(cluster)
-            with cluster.repeating(*self.workloads(), self.backup_job(), peak_disk, ("the verdict", audit.step, 1)):
+            exports = [("exports", each.check_export, EXPORT_PAUSE)
+                       for each in self.applications if each.name == "bank"]
+            with cluster.repeating(*self.workloads(), self.backup_job(), peak_disk, ("the verdict", audit.step, 1),
+                                   *exports):
+                if "rolling_restart" in self.options.events:
+                    self.report.guard("the planned operations run", self.operate_as_planned)
                 self.report.guard("all rounds run", self.run_rounds)
             cluster.round = None
             if not self.backups.completed:
@@ -122,7 +129,7 @@ class Scenario:
             self.cluster.machines[name].binary = self.options.upgrade_from
         self.cluster.bootstrap(self.plan.founders, self.plan.cloud_disks)
         if len(self.cluster.regions) > 1:
-            self.cluster.insist("bucket", "defaults", "regions=eu:3,us:3")
+            self.cluster.insist("bucket", "defaults", "regions=eu:3,us:3", "scope=local")
         self.cluster.wait_redundant()
         self.report.say("the cluster serves")
         self.cluster.insist("bucket", "set", "uploads", "quota=256KiB")
@@ -176,6 +183,24 @@ class Scenario:
 
     def backup_job(self):
         return "backups", self.backups.step, BACKUP_PAUSE
+
+    def operate_as_planned(self):
+        """Before any fault, a node joins, all restart in turn, and the new one is retired. No alert may fire."""
+        cluster = self.cluster
+        spare, = (each for each in cluster.machines.values() if not each.process)
+        self.report.say("the planned operations begin")
+        with Prometheus(cluster) as prometheus:
+            founders = cluster.running()
+            events.grow(cluster, None, spare)
+            prometheus.scrape([*founders, spare])
+            cluster.wait_redundant()
+            for machine in founders:
+                cluster.insist("ring", "what-if", "--down", machine.name)
+                events.rolling_restart(cluster, None, machine)
+            events.shrink(cluster, None, spare)
+            prometheus.scrape(founders)
+            cluster.wait_redundant()
+            self.report.check("planned operations fire no alert", prometheus.problems())
 
     def run_rounds(self):
         began = time.monotonic()

@@ -71,6 +71,8 @@ def main():
         return 0
     if not (ROOT / "clients/typescript/dist").exists():
         sys.exit("the TypeScript client is not built: run npm ci in clients/typescript")
+    if "rolling_restart" in options.events and not shutil.which("prometheus"):
+        sys.exit("prometheus is not in PATH: install Debian's package prometheus")
     if plan.cloud_disks:
         disk_model.library()  # exits if it is not built
     network.enter_namespaces()

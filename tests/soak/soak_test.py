@@ -204,6 +204,11 @@ class Checks(unittest.TestCase):
         self.assert_separates(lambda changes: checks.doctor_reports([{**down, **changes}], "n1", "node_down"),
                               {}, {"grade": "ok"}, {"what": "n12 is down"}, {"code": "node_slow"})
 
+    def test_a_false_alarm_or_a_node_that_was_never_scraped_fails(self):
+        self.assert_separates(lambda case: checks.no_alert([{"alertname": case[0]}], case[1], 5),
+                              ("OuroTriggerHasDeadLetters", 5), ("OuroEpochsDiffer", 5),
+                              ("OuroTriggerHasDeadLetters", 4))
+
     def test_only_shards_without_a_majority_excuse_a_running_change(self):
         def problems(changes):
             change = {"actions": [{"node": "n1"}], "arcs": 2, "phases": {"after": 2}, "waits_for_shards": 1, **changes}

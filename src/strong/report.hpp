@@ -81,6 +81,7 @@ struct Report {
   const engine::Db* database = nullptr;  ///< Null unless it is open.
   std::uint64_t retained_log_bytes = 0;  ///< Of the entries that are only on disk.
   bool disk_full = false;
+  std::uint64_t reserve_bytes = 0;  ///< Of the database. Only in the report of a host.
 };
 
 }  // namespace ouro::strong

@@ -177,6 +177,12 @@ bool StrongLoops::is_disk_full() const {
   return std::ranges::any_of(hosts_, [](const auto& host) { return host->report()->disk_full; });
 }
 
+std::uint64_t StrongLoops::reserve_bytes() const {
+  std::uint64_t bytes = 0;
+  for (const auto& host : hosts_) bytes = std::max(bytes, host->report()->reserve_bytes);
+  return bytes;
+}
+
 strong::Report StrongLoops::report() const {
   strong::Report all;
   for (const auto& host : hosts_) {

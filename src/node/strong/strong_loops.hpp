@@ -89,6 +89,8 @@ class StrongLoops {
   strong::Report report() const;
   /// Any thread. Whether a host rejects writes for a lack of space.
   bool is_disk_full() const;
+  /// Any thread. The free space below which they do; 0 without replicas.
+  std::uint64_t reserve_bytes() const;
 
  private:
   struct PerLoop;

@@ -54,7 +54,10 @@ cluster::DiskRoom RetentionMonitor::own_room() const {
   const engine::Reserve reserve = engine::reserve_of(parts_.data);
   if (reserve.in_use || parts_.shards.is_disk_full()) return {true, 0};
   const std::uint64_t headroom = engine::headroom_of(parts_.data);
-  return {false, headroom - std::min(headroom, low_disk_reserves * reserve.bytes)};
+  // Each database has its own reserve, and the larger one is reached first.
+  const std::uint64_t larger = std::max(reserve.bytes, parts_.shards.reserve_bytes());
+  const std::uint64_t margin = low_disk_reserves * larger + larger - reserve.bytes;
+  return {false, headroom - std::min(headroom, margin)};
 }
 
 Task<std::string> RetentionMonitor::own_report() const {

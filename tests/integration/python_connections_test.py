@@ -134,6 +134,30 @@ class Bound(unittest.TestCase):
         self.assertTrue(run(limiter.acquire(Permit(), time.monotonic(), NEVER)))
 
 
+class Refusing(Handler):
+    """The server ends with its first response."""
+
+    def do_GET(self):
+        self.server.server_close()
+        body = json.dumps({"code": "restoring", "detail": "locked", "retryable": True,
+                           "indeterminate": False}).encode()
+        self.send_response(503)
+        self.send_header("Content-Length", str(len(body)))
+        self.send_header("Connection", "close")
+        self.end_headers()
+        self.wfile.write(body)
+
+
+class Cause(unittest.TestCase):
+    def test_a_refusal_is_reported_although_later_attempts_reach_no_node(self):
+        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", 0), Refusing))
+        server.connections = []
+        threading.Thread(target=server.handle_request, daemon=True).start()
+        bucket = self.enterContext(ouro.Client(f"127.0.0.1:{server.server_port}", discover=False)).bucket("b")
+        self.assertRaisesRegex(ouro.NotApplied, "restoring", bucket.get, "k", timeout=3)
+        self.assertRaisesRegex(ouro.NotApplied, "unreachable", bucket.get, "k", timeout=1)
+
+
 class Renewal(SecureNodesTest):
     def authority(self, name):
         """A stub and a client certificate of a new CA."""

@@ -183,6 +183,7 @@ Outcome<Response> Transport::send(Request request) {
                     request.generation.value_or(shared_->identity.generation())};
   bool& indeterminate = progress.indeterminate;
   std::optional<Failure> last;
+  std::optional<Failure> refusal;  // a node's reason says more than that another node is down
   RequestKey key(request, shared_->sessions);
   const Discovery::Call call = discovery_call(request, deadline);
   shared_->discovery.bootstrap(call);
@@ -213,6 +214,7 @@ Outcome<Response> Transport::send(Request request) {
     const bool renewed = key.fail(*failed);
     indeterminate = indeterminate || (request.writes && failed->failure.outcome_unknown());
     last = failed->failure;
+    if (last->status == 503) refusal = last;
     if (renewed && std::chrono::steady_clock::now() < deadline) continue;
     if (failed->retry == FailedAttempt::Retry::never) break;
     if (request.cancelled && request.cancelled()) break;
@@ -230,6 +232,7 @@ Outcome<Response> Transport::send(Request request) {
     if (shared_->identity.generation() != generation) shared_->discovery.bootstrap(call);
   }
   key.finish();
+  if (refusal && last->code == "unreachable") last = std::move(refusal);
   Failure failure = last ? *std::move(last) : queue_timeout(options().max_connections);
   failure.kind = indeterminate ? Failure::Kind::outcome_unknown : Failure::Kind::not_applied;
   if (indeterminate) failure.idempotency_key = request.idempotency_key;

@@ -81,6 +81,7 @@ class Transport:
         last = FailedAttempt("queue_timeout", f"all {self._settings.max_connections} connections stayed in use: "
                              "raise max_connections or timeout, or make fewer calls at once", Retry.NEVER, False)
         call = Call(request, request.route, self.timeout(request.timeout), deadline, self._look_up, self._follow_seeds)
+        refusal: FailedAttempt | None = None  # a node's reason says more than that another node is down
         if self.discovery:
             await self.discovery.bootstrap(call)
         while turn := await self._attempt_in_turn(call, progress):
@@ -90,6 +91,7 @@ class Transport:
                 outcome.after_indeterminate = progress.indeterminate
                 return outcome
             last = outcome
+            refusal = last if last.status == 503 else refusal
             progress.indeterminate |= request.writes and last.indeterminate
             request.is_retry = request.writes
             if request.write and request.write.fail_or_renew(last) and time.monotonic() < deadline:
@@ -111,6 +113,8 @@ class Transport:
             if self.discovery and progress.generation != self.identity.generation:
                 await self.discovery.bootstrap(call)
         self._release_session(request)
+        if refusal and last.code == "unreachable":
+            last = refusal
         raise last.error(progress.indeterminate, request.idempotency_key)
 
     async def back_off(self, failures: int, deadline: float, least: float = 0, stop: Stop = NEVER) -> bool:

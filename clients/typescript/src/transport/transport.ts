@@ -157,12 +157,15 @@ export class Transport {
   async #retry(call: Call): Promise<Outcome> {
     const { writes = false, atMostOnce, longPoll, options } = call.message.request;
     let last = QUEUE_TIMEOUT;
+    let refusal: typeof last | undefined; // a node's reason says more than that another node is down
+    const cause = () => (refusal && last.code === 'unreachable' ? refusal : last);
     let failures = 0;
     for (;;) {
       const outcome = await this.#attemptInTurn(call, failures === 0);
-      if (!outcome) return options.signal?.aborted ? abortFailure(options.signal, false) : last;
+      if (!outcome) return options.signal?.aborted ? abortFailure(options.signal, false) : cause();
       if (!isFailure(outcome)) return outcome;
       last = outcome;
+      if (last.status === 503) refusal = last;
       call.indeterminate ||= writes && last.indeterminate;
       call.isRetry = writes;
       if (call.write?.failOrRenew(last) && performance.now() < call.deadline) continue;
@@ -172,7 +175,7 @@ export class Transport {
       call.reconnect = needsReconnect(last, longPoll);
       // Retry-After speaks for one node, so the others get their turn first. A rate limit is not evaded that way.
       const waits = last.status === 429 || failures >= this.nodes.all.length;
-      if (!(await backOff(failures, call.deadline, options.signal, waits ? last.retryAfterMs : 0))) return last;
+      if (!(await backOff(failures, call.deadline, options.signal, waits ? last.retryAfterMs : 0))) return cause();
       if (call.cluster !== this.cluster) await this.#discovery?.bootstrap(call.message.request, call.deadline);
     }
   }

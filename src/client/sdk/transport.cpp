@@ -182,8 +182,7 @@ Outcome<Response> Transport::send(Request request) {
   Progress progress{request.sent_before, request.reconnect,
                     request.generation.value_or(shared_->identity.generation())};
   bool& indeterminate = progress.indeterminate;
-  std::optional<Failure> last;
-  std::optional<Failure> refusal;  // a node's reason says more than that another node is down
+  std::optional<Failure> last, refusal;  // a refusal says more than that another node is down
   RequestKey key(request, shared_->sessions);
   const Discovery::Call call = discovery_call(request, deadline);
   shared_->discovery.bootstrap(call);

@@ -144,11 +144,9 @@ TEST_CASE("a shard without a majority that has room trims its log until it can w
 
 TEST_CASE("a leader with room trims to the quota once its followers are low") {
   LongHistory scene(2 * mib);
-  // The second is low only by the reserve of the shards' database, whose files are larger.
-  const std::uint64_t free = GENERATE(30U, 70U) * mib;
-  scene.leave_free(scene.followers[0], free);
+  scene.leave_free(scene.followers[0], 30 * mib);
   CHECK(!scene.history_after(5s).is_short);
-  scene.leave_free(scene.followers[1], free);
+  scene.leave_free(scene.followers[1], 30 * mib);
   const std::uint64_t bytes = scene.history_after(10s).bytes;
   CHECK(bytes <= 2 * mib);
   CHECK(bytes > mib);

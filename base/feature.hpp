@@ -106,7 +106,7 @@ enum class Feature : std::uint16_t {
   identity_v10 = 900,
   /// Buckets are not sloppy unless they ask for it, and records have floors (version 8).
   strict_buckets,
-  /// ChangeAccess has `keep_auth`, and its basis covers roles.
+  /// ChangeAccess has `keep_auth`, its basis covers roles, and the row `access_confirmed` exists.
   access_guards,
 };
 

@@ -150,8 +150,7 @@ security::JwksKeeper::Parts jwks_parts(const NodeAccess::Parts& parts, const Nod
 NodeAccess::NodeAccess(Parts parts, const NodeConfig& config)
     : loop_(parts.loop),
       audit_lane_(parts.world.make_lane("audit")),
-      control_({parts.administration, parts.self, parts.world.files(), *audit_lane_,
-                parts.loop.clock().now()},
+      control_({parts.administration, parts.self, parts.world.files(), *audit_lane_},
                with_audit_directory(config)),
       keeper_(keeper_parts(parts, control_)),
       first_identity_(identity_settings_of(config)),

@@ -33,7 +33,7 @@ Duration AccessControl::max_staleness() const {
 Freshness AccessControl::freshness(Instant now) const {
   if (!loaded()) return Freshness::loading;
   const Duration bound = max_staleness();
-  const Instant since = has_bound_ ? confirmed_at() : std::max(confirmed_at(), parts_.started);
+  const Instant since = has_bound_ ? confirmed_at() : std::max(confirmed_at(), recalled_at_.load());
   return bound != Duration() && since < now - bound ? Freshness::stale : Freshness::current;
 }
 

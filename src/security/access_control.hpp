@@ -46,7 +46,6 @@ class AccessControl {
     NodeId self{};
     FileSystem& files;
     Lane& audit_lane;
-    Instant started{};
   };
   AccessControl(Parts parts, AccessSettings settings);
 
@@ -60,8 +59,8 @@ class AccessControl {
   std::string node_name() const;
 
   bool loaded() const { return loaded_.load(std::memory_order_relaxed); }
-  /// 0: none. Unless it is set, it is default_max_staleness where credentials are required, counted
-  /// from the node's start at the earliest, and none if awaits_staleness_choice().
+  /// 0: none. Unless it is set, it is default_max_staleness where credentials are required, and
+  /// none if awaits_staleness_choice().
   Duration max_staleness() const;
   /// The bound is not set, and the cluster has chosen to outlive a region, which one would undo.
   bool awaits_staleness_choice() const { return uses_default_bound() && outlives_region_; }
@@ -84,6 +83,8 @@ class AccessControl {
   void set_loaded(bool loaded) { loaded_ = loaded; }
   void set_outlives_region(bool outlives) { outlives_region_ = outlives; }
   void confirm(Instant as_of);
+  /// A confirmation of an earlier run. It is dated by the wall clock, so a set bound ignores it.
+  void recall(Instant as_of) { recalled_at_ = as_of; }
 
   AuditTrail audit;
   AccessCounters counters;
@@ -100,6 +101,7 @@ class AccessControl {
   std::atomic<bool> outlives_region_{false};
   std::atomic<bool> loaded_{false};
   std::atomic<Instant> confirmed_at_{Instant::min()};
+  std::atomic<Instant> recalled_at_{Instant::min()};
   std::atomic<bool> requested_{false};
   std::function<void()> wake_;
   std::mutex limiters_mutex_;

@@ -1,6 +1,7 @@
 #include "security/access_keeper.hpp"
 
 #include "base/coding.hpp"
+#include "base/feature.hpp"
 #include "cluster/state/access_rules.hpp"
 #include "cluster/state/layouts.hpp"
 #include "runtime/coroutine.hpp"
@@ -10,6 +11,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <optional>
 #include <utility>
 
 namespace ouro::security {
@@ -18,7 +20,9 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::string_view revision_key = "access_revision";
-constexpr std::uint8_t revision_format = 1;
+constexpr std::string_view confirmation_key = "access_confirmed";
+constexpr std::uint8_t number_row_format = 1;
+constexpr Duration confirmation_store_interval = 30s;
 constexpr Duration keeper_tick = 250ms;
 constexpr Duration keeper_idle_tick = 10s;
 constexpr Duration keeper_poll = 2ms;
@@ -37,6 +41,13 @@ bool has_local_scope(const cluster::State& state) {
   for (const auto& [name, bucket] : state.buckets)
     if (!bucket.dropped && is_local(bucket.properties)) return true;
   return is_local(state.defaults);
+}
+
+std::optional<std::uint64_t> decode_number_row(std::string_view row) {
+  Reader reader(row);
+  const bool known = reader.fixed<std::uint8_t>() == number_row_format;
+  const auto number = reader.fixed<std::uint64_t>();
+  return known && reader.finished() ? std::optional(number) : std::nullopt;
 }
 
 }  // namespace
@@ -58,13 +69,14 @@ AccessKeeper::AccessKeeper(Parts parts)
 Status AccessKeeper::start() {
   const auto record = parts_.meta.get(parts_.table, revision_key);
   if (!record) return record.error();
-  if (*record) {
-    Reader reader((*record)->view());
-    const bool known = reader.fixed<std::uint8_t>() == revision_format;
-    stored_ = reader.fixed<Epoch>();
-    // Then only the leader can say whether the grants on this disk are the newest.
-    if (!known || !reader.finished()) stored_ = ~Epoch{0};
-  }
+  // If it is unreadable, only the leader can say whether the grants on this disk are the newest.
+  if (*record) stored_ = decode_number_row((*record)->view()).value_or(~Epoch{0});
+  const auto confirmation = parts_.meta.get(parts_.table, confirmation_key);
+  if (!confirmation) return confirmation.error();
+  const WallTime now = clock_.wall();
+  if (const auto time = *confirmation ? decode_number_row((*confirmation)->view()) : std::nullopt;
+      time && *time <= now)
+    parts_.control.recall(clock_.now() - std::chrono::microseconds(now - *time));
   refresher_->start();
   storer_.start();
   return {};
@@ -204,20 +216,30 @@ Task<Status> AccessKeeper::delete_expired() {
 }
 
 Task<WorkerStep> AccessKeeper::keep_stored() {
-  const Epoch revision = parts_.control.state()->access.revision;
-  if (revision <= stored_) co_return WorkerStep::idle(tick());
-  const Status durable = co_await store(revision);
-  if (!durable) co_return WorkerStep::of(durable, tick());
-  stored_ = revision;
-  co_return WorkerStep::progress();
+  // Read first, so that the stored revision covers the stored confirmation.
+  const Instant confirmed = parts_.control.confirmed_at();
+  const std::shared_ptr<const cluster::State> state = parts_.control.state();
+  Status durable;
+  if (state->access.revision > stored_) {
+    durable = co_await store(revision_key, state->access.revision);
+    if (durable) stored_ = state->access.revision;
+  } else if (confirmed > stored_confirmation_ + confirmation_store_interval &&
+             supports(state->feature_level, Feature::access_guards)) {
+    const auto age = std::chrono::ceil<std::chrono::microseconds>(clock_.now() - confirmed);
+    durable = co_await store(confirmation_key, clock_.wall() - static_cast<WallTime>(age.count()));
+    if (durable) stored_confirmation_ = confirmed;
+  } else {
+    co_return WorkerStep::idle(tick());
+  }
+  co_return durable ? WorkerStep::progress() : WorkerStep::of(durable, tick());
 }
 
-Task<Status> AccessKeeper::store(Epoch revision) {
+Task<Status> AccessKeeper::store(std::string_view key, std::uint64_t number) {
   std::string record;
-  put_fixed(record, revision_format);
-  put_fixed(record, revision);
+  put_fixed(record, number_row_format);
+  put_fixed(record, number);
   engine::Batch batch;
-  batch.put(parts_.table, revision_key, record);
+  batch.put(parts_.table, key, record);
   auto begin = [&](Reply<Status> reply) {
     const auto done = std::make_shared<Reply<Status>>(std::move(reply));
     const auto ended = [done](const Result<engine::Sequence>& written) {

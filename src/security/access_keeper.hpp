@@ -7,15 +7,18 @@
 #include "runtime/world.hpp"
 #include "security/access_control.hpp"
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 
 namespace ouro::security {
 
 /// Confirms with the metadata leader that the grants are current, enrolls the admin token, deletes
 /// expired tokens, and stores the newest revision that the node has applied. The stored revision
 /// keeps a revocation final: after a crash, the log on disk may not show that it was committed.
+/// It also stores the time of a recent confirmation, so that a restart does not renew its trust.
 ///
 /// For use on its loop only. Borrows its parts; close() it before destroying it.
 class AccessKeeper {
@@ -53,7 +56,7 @@ class AccessKeeper {
   Task<void> confirm();
   Task<void> enroll();
   Task<Status> delete_expired();
-  Task<Status> store(Epoch revision);
+  Task<Status> store(std::string_view key, std::uint64_t number);
   bool may_trust_disk(const raft::GroupStatus& group) const;
   Duration tick() const;
   Duration confirmation_interval() const;
@@ -65,6 +68,7 @@ class AccessKeeper {
   FunctionWorker storer_;
   Status confirmation_, expiry_;  // of the last attempts
   Epoch stored_ = 0;
+  Instant stored_confirmation_ = Instant::min();
   Instant next_confirmation_{};
   Instant next_enrollment_{};
   Instant next_expiry_{};

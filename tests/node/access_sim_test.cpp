@@ -221,14 +221,13 @@ TEST_CASE("by default, a node that is cut off trusts its grants for five minutes
   const std::string token = c.add_user("u", {"a"});
   c.world.scheduler().run_for(10s);
   c.world.network().isolate(n3);
-  if (GENERATE(false, true)) {  // counted from its start
-    c.world.scheduler().run_for(4min);
-    c.world.power_loss(n3, sim::CrashPolicy());
-    c.world.start(n3);
-  }
-  c.world.scheduler().run_for(290s);
-  CHECK(c.as_admin(n3, HttpMethod::get, "/v1/auth/users").status == 200);
+  const bool restarts = GENERATE(false, true);
+  if (restarts) c.world.power_loss(n3, sim::CrashPolicy());
+  c.world.scheduler().run_for(4min);
+  if (restarts) c.world.start(n3);
   c.world.scheduler().run_for(20s);
+  CHECK(c.as_admin(n3, HttpMethod::get, "/v1/auth/users").status == 200);
+  c.world.scheduler().run_for(50s);
   CHECK(c.as_admin(n3, HttpMethod::get, "/v1/auth/users").status == 503);
   CHECK(c.get(n3, token, "a").body.contains("auth_max_staleness_seconds"));
   for (const char* const path : {"/v1/cluster", "/v1/ring", "/v1/buckets"})

@@ -400,7 +400,8 @@ std::optional<Problem> settle_unnamed_scope(const cluster::State& state,
       "scope=each: a majority in every region; the same, but one region that is down "
       "fails all requests. "
       "scope=local: a majority in the client's region; fast, and outlives the loss of a "
-      "region, but reads and deletes in another region can miss a write");
+      "region, but reads and deletes in another region can miss a write, and a region that is cut "
+      "off accepts revoked tokens unless auth_max_staleness_seconds is set");
 }
 
 }  // namespace

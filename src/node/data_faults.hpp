@@ -36,7 +36,7 @@ class DataFaults {
     if (archive.retries)
       faults.push_back({.code = "idempotency_keys_high",
                         .text = "is running out of room for the idempotency keys of the last ten "
-                                "minutes, after which a retry on a busy key can be applied twice: "
+                                "minutes, after which it rejects such writes to busy keys: "
                                 "raise memory_mib, or send session keys as the client libraries do",
                         .fix = "ouro node config"});
     if (archive.unsynced)

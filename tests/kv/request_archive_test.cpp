@@ -102,6 +102,18 @@ TEST_CASE("a full archive evicts from the bucket that fills it", "[archive]") {
   CHECK(t.archive.empty());
 }
 
+TEST_CASE("a bucket is crowded before its records of the window are dropped", "[archive]") {
+  SmallArchive t;
+  t.add(1, 7, true, {after(0)});
+  CHECK_FALSE(t.archive.is_crowded("b", after(1)));
+  t.add(8, 8, false, {after(0)});
+  CHECK_FALSE(t.archive.is_crowded("b", after(1)));  // that record can go
+  t.add(9, 9, true, {after(0)});
+  CHECK((t.archive.is_crowded("b", after(1)) && t.has(1)));
+  CHECK_FALSE(t.archive.is_crowded("other", after(1)));
+  CHECK_FALSE(t.archive.is_crowded("b", after(2 * retry_window_seconds)));
+}
+
 TEST_CASE("an arc that is not synced keeps only its own archived records", "[archive]") {
   constexpr ring::Token waiting = ~ring::Token{0};
   SmallArchive t;

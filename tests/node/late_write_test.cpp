@@ -401,12 +401,48 @@ TEST_CASE("a pause after its lookup does not make a patch newer", "[late]") {
       sim::start(t.world.scheduler(), sim::outside, t.send(replicas[0], first, 5s));
   t.pass(50ms);
   // As the second replica would coordinate them if it had given up on the first.
-  for (const kv::Put& put : {keyed(first, session, kv::Attempt::retry),
-                             keyed(write_of(Kind::document, 1), t.new_session())})
-    REQUIRE(t.coordinate(replicas[2], replicas[1], put));
+  if (GENERATE(false, true))
+    REQUIRE(t.coordinate(replicas[2], replicas[1], keyed(first, session, kv::Attempt::retry)));
+  const kv::Put later = keyed(write_of(Kind::document, 1), t.new_session());
+  REQUIRE(t.coordinate(replicas[2], replicas[1], later));
+  t.pass(200ms);
+  // Writes of other keys advance the clocks of the first replica.
+  for (unsigned number = 0; number < 8; ++number) {
+    kv::Put other = value_put("other");
+    other.name.key = std::to_string(number);
+    other.w = 1;
+    REQUIRE(succeeded(t.put(replicas[0], other)));
+  }
+  REQUIRE(!delayed->has_value());
   t.pass(5s);
   REQUIRE(delayed->has_value());
   CHECK(t.settled(first.name) == expected(Kind::document, 1));
+}
+
+TEST_CASE("a full archive rejects opaque keys instead of forgetting them", "[archive]") {
+  SimCluster world(1, {.nodes = 1});  // with the smallest archive, for 32,768 records
+  REQUIRE(world.wait(30s, [&] { return world.serving().size() == 1; }));
+  REQUIRE(create_typed_buckets(world));
+  world.scheduler().run_for(130s);
+  const auto add = [&](const std::string& key, std::string request) {
+    kv::Put put = write_of(Kind::counter, 0);
+    put.name.key = key;
+    put.terms.idempotency_key = std::move(request);
+    world.scheduler().run_for(5ms);
+    return sim::run(world.scheduler(), sim::outside, world.put(NodeId{1}, put, 3s), 1min)->value();
+  };
+  unsigned added = 0;
+  while (added < 40'000 && add("busy", std::to_string(added))) ++added;
+  CHECK((added > 28'000 && added < 32'768));
+  CHECK(add("busy", "new").error().detail.contains("Idempotency-Key"));
+  CHECK(add("busy", "0").has_value());
+  CHECK(add("quiet", "new").has_value());
+  CHECK(add("busy", sdk::WriteAttempts({1, world.clock().wall()}).key()).has_value());
+  world.scheduler().run_for(11min);
+  CHECK(add("busy", "new").has_value());
+  const auto sum = sim::run(world.scheduler(), sim::outside,
+                            world.get(NodeId{1}, {"counters", "busy"}, 1, 3s), 10s);
+  CHECK(sum->value()->values.at(0).value.view() == std::to_string(added + 2));
 }
 
 }  // namespace

@@ -48,6 +48,11 @@ constexpr std::uint64_t second = 1'000'000;
 /// Dots of one key that are not durable yet. Each frame names them all, and may name 65,536.
 constexpr std::size_t pending_dots_max = 32'768;
 
+/// Whether the write has an idempotency key that is no session key.
+bool is_opaque(const WriteDraft& write) {
+  return write.value && !write.value->idempotency_key.empty() && !write.value->tag;
+}
+
 /// Remains are none of them.
 std::size_t values_of(const Object& object) {
   return static_cast<std::size_t>(std::ranges::count(object.live, false, &Sibling::removed));
@@ -316,6 +321,9 @@ Status WriteRules::change_key(WriteDraft& write, const KeyState& key, Replicated
   const bool limited = write.asked.over_quota && write.value && !write.value->removed;
   const std::size_t size = limited ? quota_size(write.object, write.bucket.type, now) : 0;
   const std::optional<EarlierWrite> archived = find_archived(write);
+  const bool crowded = is_opaque(write) && parts_.reader.archive().is_crowded(
+                                               write.asked.name.bucket, write.time.steady);
+  const std::vector<Sibling> before = crowded ? write.object.live : std::vector<Sibling>();
   const Status changed = write.asked.typed ? change_typed(write, key, archived, result)
                                            : change_values(write, archived, result);
   if (!changed) return changed.error();
@@ -327,6 +335,13 @@ Status WriteRules::change_key(WriteDraft& write, const KeyState& key, Replicated
     parts_.statistics->retries_found.add();
   if (limited && quota_size(write.object, write.bucket.type, now) > size)
     return Error{ErrorCode::quota_exceeded, cluster::quota_exceeded_text};
+  const auto answers = [&write](const ArchivedRequest& evicted) {
+    return evicted.answers_retries(write.time.steady);
+  };
+  if (crowded && std::ranges::any_of(evicted_requests(before, write.object.live), answers))
+    return Error{ErrorCode::busy,
+                 "no room is left to remember this Idempotency-Key for ten minutes, so nothing was "
+                 "written: slow down, send session keys, or raise memory_mib"};
   return {};
 }
 
@@ -355,7 +370,7 @@ Status WriteRules::check_birth(const BirthFloor& floor, WriteDraft& write) const
 
 /// R25: the earlier attempt of a request with an opaque key, if the key has evicted its record.
 std::optional<EarlierWrite> WriteRules::find_archived(const WriteDraft& write) const {
-  if (!write.value || write.value->idempotency_key.empty() || write.value->tag) return std::nullopt;
+  if (!is_opaque(write)) return std::nullopt;
   const std::optional<ArchivedRequest> local = parts_.reader.archive().find(
       write.asked.placed.data_key, hash64(write.value->idempotency_key));
   for (const ArchivedRequest* const record :

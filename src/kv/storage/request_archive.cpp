@@ -176,6 +176,19 @@ std::optional<ArchivedRequest> RequestArchive::find(std::uint64_t id) const {
   return found->second;
 }
 
+bool RequestArchive::is_crowded(std::string_view bucket, std::uint64_t now) const {
+  constexpr std::size_t share = 7;
+  if (size_.load(std::memory_order_relaxed) < capacity_ / 2) return false;
+  const std::lock_guard lock(mutex_);
+  const auto own = buckets_.find(bucket);
+  if (own == buckets_.end()) return false;
+  const auto& answering = own->second.answering.rows;
+  // drop_oldest() takes the other records of the fullest bucket first.
+  const std::size_t room = capacity_ - std::min(capacity_, size_.load()) +
+                           buckets_.find(by_size_.rbegin()->second)->second.others.rows.size();
+  return answering.size() > share * room && answers_retries(answering.front(), now);
+}
+
 ArchivePressure RequestArchive::pressure(const ArchiveRetention& retention,
                                          std::uint64_t all_synced) const {
   const std::lock_guard lock(mutex_);

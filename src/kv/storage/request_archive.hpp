@@ -66,6 +66,9 @@ class RequestArchive {
   std::optional<ArchivedRequest> find(std::string_view data_key, std::uint64_t request_key) const;
   /// By ArchiveRowKey::id.
   std::optional<ArchivedRequest> find(std::uint64_t id) const;
+  /// Whether the bucket's records that answer retries at `now` have used up their share: seven
+  /// times the room that is left. That leaves room for other buckets and for replicated writes.
+  bool is_crowded(std::string_view bucket, std::uint64_t now) const;
   /// trim() keeps the records of these keys.
   ArchiveGaps& gaps() { return gaps_; }
   bool empty() const { return size_.load(std::memory_order_relaxed) == 0; }

@@ -61,8 +61,14 @@ Task<Result<NewsByArc>> ask_for_news(Collaborators with, FeedSource& source,
     const std::size_t votes = watch_quorum(*view, arc.arc, order.n, with.self).votes;
     return has_majority(arc) && !agree(news.at(arc.arc), votes).lost.empty();
   };
+  // If a majority has seen the same writes, no further response can give another one a majority.
+  const auto is_disputed = [&](const ArcTold& arc) {
+    return !has_majority(arc) ||
+           std::ranges::adjacent_find(news.at(arc.arc), std::ranges::not_equal_to(),
+                                      &ArcNews::seen) != news.at(arc.arc).end();
+  };
   const auto is_awaited = [&](const auto& sent) {
-    return selector.is_prompt(sent.node) ||
+    return (selector.is_prompt(sent.node) && std::ranges::any_of(asked, is_disputed)) ||
            (selector.is_available(sent.node) && std::ranges::any_of(asked, lacks_rows));
   };
   policy.done = [&] { return !take_news() || std::ranges::none_of(fan_out.pending(), is_awaited); };

@@ -29,8 +29,8 @@ inline cluster::QuorumList watch_quorum(const cluster::View& view, ring::Arc arc
 using NewsByArc = std::map<ring::Arc, std::vector<ArcNews>>;
 
 /// Sends each node one order for all arcs that it holds. `order` has all arcs; its epoch and ring
-/// are those of `view`. Once each arc has a majority, waits up to a second for the other nodes,
-/// unless they are slow. Error stale_epoch if a node knows a newer view.
+/// are those of `view`. If the majorities that respond first disagree, waits up to a second for the
+/// nodes that are not slow. Error stale_epoch if a node knows a newer view.
 Task<Result<NewsByArc>> ask_for_news(Collaborators with, FeedSource& source,
                                      std::shared_ptr<const cluster::View> view, ChangesOrder order);
 

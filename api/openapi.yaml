@@ -928,10 +928,11 @@ paths:
       description: >-
         Deleted keys do not reappear, even from nodes that were down. Returns 404 if the bucket is not configured and has no keys.
         Returns 422 if it has a DynamoDB table with deletion protection. Needs the verbs bucket_admin and delete on the whole bucket.
-        The writes of a followed bucket first wait for up to four seconds, until the backup follower has saved it. An Ouro-Warning header says if it has not.
+        The writes of a followed bucket first wait for up to four seconds, until the backup follower has saved it. If it has not, the response is 409.
       parameters:
         - { name: keep, in: query, schema: { enum: [properties] }, description: "Truncate: delete all keys and keep the properties. Also works for a bucket that was never configured." }
         - { name: ignore_unreachable, in: query, schema: { type: boolean }, description: "Delete even if the nodes that do not answer could serve a quorum of the bucket. Otherwise that gives 409." }
+        - { name: discard_unsaved, in: query, schema: { type: boolean }, description: "Delete even if the backup follower has not confirmed the last writes. An Ouro-Warning header then says so." }
         - &only_warnings { name: dry_run, in: query, schema: { enum: [warnings] }, description: "Change nothing, and return what is at risk. Otherwise each warning is an Ouro-Warning header." }
       responses:
         "200": { description: The result of a dry run., content: { application/json: { schema: { $ref: "#/components/schemas/Warnings" } } } }

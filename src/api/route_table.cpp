@@ -121,7 +121,7 @@ constexpr std::array table{
     Route{patch, "/v1/buckets/{bucket}", allow::bucket(Verb::bucket_admin), put_bucket, "dry_run",
           operator_body_max},
     Route{del, "/v1/buckets/{bucket}", allow::bucket(Verb::bucket_admin), delete_bucket,
-          "keep dry_run ignore_unreachable"},
+          "keep dry_run ignore_unreachable discard_unsaved"},
 
     Route{get, "/v1/indexes", monitors, get_indexes},
     Route{get, "/v1/indexes/{bucket}", allow::bucket_member, get_indexes},

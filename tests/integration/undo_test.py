@@ -30,7 +30,7 @@ class Undo(continuous_backup_test.FollowerTest):
             self.restore("latest", "--backup", "1", "--bucket", bucket, "--yes")
             self.assertEqual(self.node.get("last", bucket).body, b"v")
 
-    def test_without_a_follower_a_saved_bucket_is_replaced_and_a_drop_warns(self) -> None:
+    def test_without_a_follower_a_saved_bucket_is_replaced_and_a_drop_is_refused(self) -> None:
         buckets = {"strong": "strong", "plain": "lww"}
         for bucket, conflict in buckets.items():
             self.create(bucket, conflict=conflict)
@@ -41,8 +41,14 @@ class Undo(continuous_backup_test.FollowerTest):
         self.assertEqual(self.restore("latest", "--yes")["keys"], 6)
         self.create("unreported")
         fill(self.node, "unreported", 3)
-        for bucket in "plain", "unreported":
-            dropped = run_ouro("bucket", "drop", bucket, "--yes", *self.flags)
+        self.node.put("last", "v", bucket="without-history")
+        self.assertEqual(run_ouro("bucket", "drop", "without-history", "--yes", *self.flags).returncode, 0)
+        for command, bucket in ("truncate", "plain"), ("drop", "unreported"):
+            refused = run_ouro("bucket", command, bucket, "--yes", *self.flags)
+            self.assertIn(b"--discard-unsaved", refused.stderr)
+            self.assertEqual(len(self.node.ask("GET", f"/v1/kv/{bucket}").json()["items"]), 3)
+            self.assertEqual(self.node.put("later", "v", bucket=bucket).status, 201)
+            dropped = run_ouro("bucket", command, bucket, "--yes", "--discard-unsaved", *self.flags)
             self.assertEqual(dropped.returncode, 0, dropped.stderr)
             self.assertIn(b"follower has not confirmed", dropped.stderr)
 
@@ -72,7 +78,7 @@ class Undo(continuous_backup_test.FollowerTest):
         self.create("b", conflict="strong")
         self.follow_until_reported("b").kill()
         with ThreadPoolExecutor() as pool:
-            drop = pool.submit(run_ouro, "bucket", "drop", "b", "--yes", *self.flags)
+            drop = pool.submit(run_ouro, "bucket", "drop", "b", "--yes", "--discard-unsaved", *self.flags)
             wait_until(lambda: drop.done() or self.node.ask("PUT", "/v1/kv/b/probe?timeout=300", "v").status >= 500,
                        30, "the write stop")
             conditional = pool.submit(run_ouro, "put", "b", "other", "v", "--if-absent", *self.flags)

@@ -127,8 +127,11 @@ class FollowedRun {
     transport_.await(other);
     CHECK(cluster_.state(cluster_.nodes().front())->restores.empty());  // they fail backups
     INFO(environment_.notices);
-    // Beside a hung member, the node must either save all writes or warn.
-    if (trouble != Trouble::hung_member) CHECK(warned_ == (trouble == Trouble::dead_follower));
+    // Beside a hung member, the node must either save all writes or refuse.
+    if (trouble != Trouble::hung_member) {
+      CHECK(refused_ == (trouble == Trouble::dead_follower));
+      CHECK(warned_ == refused_);
+    }
     if (warned_) return;
     if (trouble == Trouble::full_disk) must({"GET", "/v1/kv/notes?values=true&timeout=1500"});
     const std::map<std::string, long> saved = read_at(bucket, backup::latest_time).values;
@@ -248,7 +251,12 @@ class FollowedRun {
   Task<void> remove_bucket(std::string target) {
     RestRequest request("DELETE", "/v1/buckets/" + target);
     request.timeout = 70s;
-    const RestResponse response = co_await transport_.send(0, std::move(request));
+    RestResponse response = co_await transport_.send(0, request);
+    refused_ = response.status == 409 && response.body.contains("follower");
+    if (refused_) {
+      request.target += target.contains('?') ? "&discard_unsaved=1" : "?discard_unsaved=1";
+      response = co_await transport_.send(0, std::move(request));
+    }
     warned_ = response.warnings.contains("follower");
     CAPTURE(response.body);
     CHECK(response.status == 204);
@@ -369,7 +377,7 @@ class FollowedRun {
   std::unique_ptr<backup::Cluster> api_;
   bool stopping_ = false;
   bool asks_first_node_ = false;
-  bool warned_ = false;  // that the log may lack the last writes
+  bool refused_ = false, warned_ = false;  // that the log may lack the last writes
   std::map<NodeId, Duration> skews_;
   std::map<std::string, std::map<std::string, Write>> writes_;  // by bucket and key
 };

@@ -64,17 +64,21 @@ std::vector<std::string> risks_of(const Services& with, const auto& change) {
                            [&with](NodeId node) { return with.reachable(node); });
 }
 
+Task<Status> truncate_keys(const Call& call, cluster::CommandBody command) {
+  const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
+  co_return applied ? Status() : Status(applied.error());
+}
+
 /// All keys go at one moment; the bucket works on as it did.
-Task<HttpResponse> truncate_bucket(Call call) {
+Task<HttpResponse> truncate_bucket(Call call, bool discards_unsaved) {
   cluster::CommandBody command = cluster::TruncateBucket{call.name.bucket};
   std::vector<std::string> risks = risks_of(call.services, command);
   const auto unknown = co_await unknown_bucket_warning(call, call.services.clock.now() + 1s);
   if (unknown) risks.push_back(*unknown);
   if (auto response = warnings_response(call, risks)) co_return *std::move(response);
-  const WriteStop stop = co_await stop_writes(call, command);
-  const Result<cluster::Applied> applied = co_await carry_out(call, std::move(command));
-  co_await resume_writes(call, stop, risks);
-  if (!applied) co_return problem_with_bucket(applied.error(), call.asked);
+  Removal removal{command, [&] { return truncate_keys(call, command); }, discards_unsaved};
+  const Status truncated = co_await remove_when_saved(call, std::move(removal), risks);
+  if (!truncated) co_return problem_with_bucket(truncated.error(), call.asked);
   co_return with_warnings(new_response(204, call.asked), risks);
 }
 
@@ -424,17 +428,18 @@ Task<HttpResponse> delete_bucket(Call call) {
                                call.asked);
   const Checked<bool> ignores = wants_flag(call, "ignore_unreachable");
   if (!ignores) co_return problem_response(ignores.error(), call.asked);
+  const Checked<bool> discards = wants_flag(call, "discard_unsaved");
+  if (!discards) co_return problem_response(discards.error(), call.asked);
   if (!*ignores && !wants_warnings(call))
     if (const auto problem = co_await problem_with_silent_quorum(call))
       co_return problem_response(*problem, call.asked);
-  if (*keeps) co_return co_await truncate_bucket(std::move(call));
+  if (*keeps) co_return co_await truncate_bucket(std::move(call), *discards);
   cluster::BucketEdit edit{cluster::BucketEdit::Kind::drop, call.name.bucket};
   std::vector<std::string> risks = risks_of(call.services, edit);
   if (auto response = warnings_response(call, risks)) co_return *std::move(response);
-  cluster::CommandBody drop = cluster::DropBucket{call.name.bucket};
-  const WriteStop stop = co_await stop_writes(call, std::move(drop));
-  const Status dropped = co_await edit_bucket(call, std::move(edit));
-  co_await resume_writes(call, stop, risks);
+  Removal removal{cluster::DropBucket{call.name.bucket}, [&] { return edit_bucket(call, edit); },
+                  *discards};
+  const Status dropped = co_await remove_when_saved(call, std::move(removal), risks);
   if (!dropped) co_return problem_with_bucket(dropped.error(), call.asked);
   co_return with_warnings(new_response(204, call.asked), risks);
 }

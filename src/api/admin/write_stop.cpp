@@ -87,6 +87,38 @@ Task<std::optional<FollowerWait>> drain_writes(const Call& call, Epoch hold, Ins
   co_return FollowerWait(std::max(batch.clock, with.clock.wall()), true);
 }
 
+struct WriteStop {
+  Epoch hold = 0;        ///< Of the HoldBucket that suspends the writes; 0 if there is none.
+  bool unsaved = false;  ///< The log may lack acknowledged writes.
+};
+
+Task<WriteStop> stop_writes(const Call& call, cluster::CommandBody removal) {
+  const Services& with = call.services;
+  auto state = with.administration.state();
+  WriteStop stop{.unsaved = needs_write_stop(*state, call.name.bucket, std::move(removal))};
+  if (!stop.unsaved || cluster::seconds_since(state->follower->reported_us, with.clock.wall()) >
+                           cluster::follower_lag_max)
+    co_return stop;
+  stop.hold = co_await change_hold(call, 0);
+  // A proposal can fail and still be committed, if its leader resigns.
+  if (const auto now = with.administration.state(); stop.hold == 0 &&
+                                                    !state->held.contains(call.name.bucket) &&
+                                                    now->held.contains(call.name.bucket))
+    stop.hold = now->held.at(call.name.bucket);
+  const Instant deadline = with.clock.now() + write_stop_time;
+  // If nothing can be confirmed, the follower still gets the time to read what it can.
+  std::optional<FollowerWait> wait;
+  if (stop.hold != 0) wait = co_await drain_writes(call, stop.hold, deadline);
+  while (stop.unsaved && with.clock.now() < deadline) {
+    co_await sleep_until(with.clock, with.clock.now() + write_stop_poll);
+    state = with.administration.state();
+    const cluster::FollowedBucket* const saved = cluster::followed_bucket(*state, call.name.bucket);
+    if (wait && saved != nullptr && saved->earliest_us != 0)
+      stop.unsaved = !wait->is_over(saved->latest_us);
+  }
+  co_return stop;
+}
+
 }  // namespace
 
 Task<std::optional<Problem>> problem_with_silent_quorum(const Call& call) {
@@ -117,42 +149,23 @@ Task<std::optional<Problem>> problem_with_silent_quorum(const Call& call) {
                   fmt::join(absent_holders(*state, bucket, is_present), ", "), bucket));
 }
 
-Task<WriteStop> stop_writes(const Call& call, cluster::CommandBody removal) {
-  const Services& with = call.services;
-  auto state = with.administration.state();
-  WriteStop stop{.unsaved = needs_write_stop(*state, call.name.bucket, std::move(removal))};
-  if (!stop.unsaved || cluster::seconds_since(state->follower->reported_us, with.clock.wall()) >
-                           cluster::follower_lag_max)
-    co_return stop;
-  stop.hold = co_await change_hold(call, 0);
-  // A proposal can fail and still be committed, if its leader resigns.
-  if (const auto now = with.administration.state(); stop.hold == 0 &&
-                                                    !state->held.contains(call.name.bucket) &&
-                                                    now->held.contains(call.name.bucket))
-    stop.hold = now->held.at(call.name.bucket);
-  const Instant deadline = with.clock.now() + write_stop_time;
-  // If nothing can be confirmed, the follower still gets the time to read what it can.
-  std::optional<FollowerWait> wait;
-  if (stop.hold != 0) wait = co_await drain_writes(call, stop.hold, deadline);
-  while (stop.unsaved && with.clock.now() < deadline) {
-    co_await sleep_until(with.clock, with.clock.now() + write_stop_poll);
-    state = with.administration.state();
-    const cluster::FollowedBucket* const saved = cluster::followed_bucket(*state, call.name.bucket);
-    if (wait && saved != nullptr && saved->earliest_us != 0)
-      stop.unsaved = !wait->is_over(saved->latest_us);
-  }
-  co_return stop;
-}
-
-Task<void> resume_writes(const Call& call, WriteStop stop, std::vector<std::string>& warnings) {
+Task<Status> remove_when_saved(const Call& call, Removal removal,
+                               std::vector<std::string>& warnings) {
+  const WriteStop stop = co_await stop_writes(call, std::move(removal.command));
+  const std::string unconfirmed =
+      "the backup follower has not confirmed the last writes of bucket " + call.name.bucket;
+  Status removed = Error{ErrorCode::busy,
+                         "nothing was deleted, because " + unconfirmed +
+                             ": let it catch up, or pass --discard-unsaved (discard_unsaved=1)"};
+  if (!stop.unsaved || removal.discards_unsaved) removed = co_await removal.carry_out();
   const auto state = call.services.administration.state();
   const auto held = state->held.find(call.name.bucket);
   const bool expired = stop.hold != 0 && (held == state->held.end() || held->second != stop.hold);
   if (stop.unsaved || expired)
-    warnings.push_back("the backup follower has not confirmed the last writes of bucket " +
-                       call.name.bucket +
+    warnings.push_back(unconfirmed +
                        ", so its log may lack them; ouro backup list shows the restorable times");
   if (stop.hold != 0) co_await change_hold(call, stop.hold);
+  co_return removed;
 }
 
 }  // namespace ouro::api

@@ -31,7 +31,8 @@ struct BucketArguments {
   Reach reach;
   std::string name;
   std::vector<std::string> properties;
-  bool yes = false, dry_run = false, abort = false, ignore_unreachable = false;
+  bool yes = false, dry_run = false, abort = false;
+  bool ignore_unreachable = false, discard_unsaved = false;
   bool largest = false;
   unsigned workers = 4;
 };
@@ -332,10 +333,11 @@ std::optional<int> held_back(const BucketArguments& arguments) {
                  "pass --yes to delete all keys of " + arguments.name);
 }
 
-Request removal_request(const BucketArguments& arguments, const std::string& target) {
-  return {"DELETE", arguments.ignore_unreachable
-                        ? with_query_parameter(target, "ignore_unreachable", "1")
-                        : target};
+Request removal_request(const BucketArguments& arguments, std::string target) {
+  if (arguments.ignore_unreachable)
+    target = with_query_parameter(target, "ignore_unreachable", "1");
+  if (arguments.discard_unsaved) target = with_query_parameter(target, "discard_unsaved", "1");
+  return {"DELETE", std::move(target)};
 }
 
 int drop_bucket(const BucketArguments& arguments) {
@@ -460,9 +462,12 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
   drop.add_flag("--yes", arguments->yes, "Do not prompt for confirmation");
   drop.add_flag("--dry-run", arguments->dry_run,
                 "Check whether the bucket can be dropped, without dropping it");
-  for (CLI::App* const each : {&truncate, &drop})
+  for (CLI::App* const each : {&truncate, &drop}) {
     each->add_flag("--ignore-unreachable", arguments->ignore_unreachable,
                    "Go on even if nodes that do not answer could still serve the bucket");
+    each->add_flag("--discard-unsaved", arguments->discard_unsaved,
+                   "Go on even if the backup follower has not saved the last writes");
+  }
   on_chosen(drop, chosen, [arguments] { return drop_bucket(*arguments); });
   add_bucket_convert(group, chosen);
   add_shard_commands(group, chosen);

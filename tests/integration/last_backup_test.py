@@ -88,7 +88,7 @@ class OneNode(BackupTest):
         destination = self.root / "backups"
 
         def create(grade: str) -> None:
-            messages = self.run_backup(0, "create", destination, *self.flags).stderr
+            messages = self.run_backup(int(grade == "warning"), "create", destination, *self.flags).stderr
             self.assertEqual(b"was found empty" in messages, grade == "warning")
             self.assertEqual([finding["grade"] for finding in self.findings()], [grade])
         create("ok")

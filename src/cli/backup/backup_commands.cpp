@@ -1,5 +1,6 @@
 #include "cli/backup/backup_commands.hpp"
 
+#include "backup/emptied_destination.hpp"
 #include "backup/http_cluster.hpp"
 #include "backup/log/follow.hpp"
 #include "backup/operations/restore_missing.hpp"
@@ -114,7 +115,10 @@ int run_backup_create(BackupArguments& arguments) {
   // Recording a backup that lacks a region or a bucket would hide that complete ones have stopped.
   if (created && created->covers_cluster())
     record_last_backup(arguments.reach, *created, arguments.destination.destination);
-  return code;
+  if (code != done || !created || !backup::has_emptied_mark(created->id)) return code;
+  say_error("the backup was taken, but may be on another disk than the earlier ones",
+            "mount the destination, or run ouro api DELETE /v1/backup/last if you emptied it");
+  return failed;
 }
 
 int run_backup_follow(BackupArguments& arguments) {

@@ -30,7 +30,7 @@ import { Lock, type LockOptions } from './strong/lock.js';
 import { transact, type Transaction, type TransactionOptions, type TransactionResult } from './strong/transaction.js';
 import { DELETION, patchMember, updateWhere, type Updated, type UpdateWhereOptions } from './strong/update-where.js';
 import type { Data } from './util/bytes.js';
-import { encodeJson, JSON_TYPE, roundedIntegers, type JsonOptions } from './util/json.js';
+import { encodeJson, JSON_TYPE, type JsonOptions } from './util/json.js';
 
 /** The operations on one bucket, from Client.bucket(). `T` is the type of its JSON values. */
 export class Bucket<T = unknown> {
@@ -92,12 +92,12 @@ export class Bucket<T = unknown> {
     return updateKey(this.#target, key, updater, options);
   }
 
-  /** Like update(), but encodes the new value as JSON. It refuses to write back an integer that parsing rounded. */
+  /** Like update(), but encodes the new value as JSON. */
   updateJson(key: Data, updater: Updater<T, T>, options: UpdateOptions = {}): Promise<Entry<T>> {
     const encoding: Updater<T, Data> = async (entry) => {
       const change = await updater(entry);
       if (typeof change === 'symbol') return change;
-      return encodeJson(change, new Set(entry.values.flatMap((value) => roundedIntegers(value.text()))));
+      return encodeJson(change);
     };
     return this.update(key, encoding, { ...options, contentType: options.contentType ?? JSON_TYPE });
   }

@@ -133,13 +133,15 @@ test.each([siblings, strong])('large integers in $name stay exact, also through 
   const id = 2n ** 60n + 1n;
   const document = { id, text: `"${id}\\`, list: [-id, Number.MAX_SAFE_INTEGER, 0.1 + 0.2, 1e300] };
   await bucket.putJson('big', document);
-  await expect(bucket.updateJson('big', (entry) => ({ ...entry.json(), n: 1 }))).rejects.toThrow('would be rounded');
-  await bucket.updateJson('big', (entry) => ({ ...entry.json({ bigint: true }), n: 2 }));
+  await bucket.putJson('big', (await bucket.getJson('big'))!);
+  await bucket.updateJson('big', (entry) => ({ ...entry.json(), n: 2 }));
   expect((await bucket.get('big')).text()).toContain(`{"id":${id},`);
-  expect(await bucket.getJson('big', { bigint: true })).toEqual({ ...document, n: 2 });
-  expect(await bucket.query(null, { id }, { prefix: 'big', bigint: true }).toArray()).toMatchObject([{ document }]);
+  expect(await bucket.getJson('big')).toEqual({ ...document, n: 2 });
+  expect(await bucket.getJson('big', { bigint: false })).toMatchObject({ id: 2 ** 60 });
+  expect(await bucket.query(null, { id }, { prefix: 'big' }).toArray()).toMatchObject([{ document }]);
   await bucket.updateJson('big', () => ({ double: 2 ** 62 }));
-  await bucket.updateJson('big', (entry) => entry.json()!);
+  expect(await bucket.getJson('big')).toEqual({ double: 2 ** 62 });
+  expect(await bucket.getJson('big', { bigint: true })).toEqual({ double: BigInt(String(2 ** 62)) });
 });
 
 test('a set takes more members than one request does', async () => {

@@ -31,7 +31,12 @@ export function decodeText<T>(reply: Reply, convert: (text: string) => T): T {
   }
 }
 
-export function decodeJson<Json, T>(reply: Reply, convert: (json: Json) => T, options?: JsonOptions): T {
+/** Only a response with users' documents needs `options`. */
+export function decodeJson<Json, T>(
+  reply: Reply,
+  convert: (json: Json) => T,
+  options: JsonOptions = { bigint: false },
+): T {
   return decodeText(reply, (text) => convert(parseJson(text, options)));
 }
 

@@ -5,60 +5,33 @@ export type Scalar = string | number | bigint | boolean | null;
 export const JSON_TYPE = 'application/json';
 
 export interface JsonOptions {
-  /** Return integers beyond 2^53 as bigints, instead of rounding them. */
+  /**
+   * Which integers are returned as bigints. By default, those that a number would round. With `true`, all beyond 2^53.
+   * With `false`, none.
+   */
   bigint?: boolean;
 }
 
-let randomTag: { prefix: string; pattern: RegExp } | undefined;
-
-/**
- * A bigint passes through JSON.parse and JSON.stringify as a string with this prefix, which no input can predict. It is
- * drawn on first use, because workerd has no randomness while modules load.
- */
-function bigintTag(): { prefix: string; pattern: RegExp } {
-  if (randomTag) return randomTag;
-  const prefix = `bigint${crypto.getRandomValues(new Uint32Array(4)).join('_')}:`;
-  return (randomTag = { prefix, pattern: new RegExp(`"${prefix}(-?\\d+)"`, 'g') });
+/** The access to source text of ECMAScript 2026. */
+interface SourceJson {
+  parse<T>(text: string, reviver: (name: string, each: unknown, context: { source?: string }) => unknown): T;
+  rawJSON(text: string): unknown;
 }
-
-/** Replaces each integer beyond 2^53 in JSON text. */
-function replaceLargeIntegers(text: string, replace: (literal: string) => string): string {
-  if (!/\d{16}/.test(text)) return text;
-  let inString = false;
-  return text.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
-    if (token === '"') inString = !inString;
-    return !inString && /^-?[1-9]\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? replace(token) : token;
-  });
-}
+const sourceJson = JSON as unknown as SourceJson;
 
 export function parseJson<T>(text: string, { bigint }: JsonOptions = {}): T {
-  const rounded: T = JSON.parse(text); // also keeps the tag out of syntax errors
-  const tagged = bigint ? replaceLargeIntegers(text, (literal) => `"${bigintTag().prefix}${literal}"`) : text;
-  if (tagged === text) return rounded;
-  const { prefix } = bigintTag();
-  return JSON.parse(tagged, (_, each: unknown) =>
-    typeof each === 'string' && each.startsWith(prefix) ? BigInt(each.slice(prefix.length)) : each,
-  );
-}
-
-/** The numbers that parsing the text yields in place of integers that they do not reproduce. */
-export function roundedIntegers(text: string): number[] {
-  const rounded: number[] = [];
-  replaceLargeIntegers(text, (literal) => {
-    if (String(Number(literal)) !== literal) rounded.push(Number(literal));
-    return literal;
+  if (bigint === false || !/\d{16}/.test(text)) return JSON.parse(text);
+  return sourceJson.parse(text, (_, each, { source = '' }) => {
+    if (Number.isSafeInteger(each) || !/^-?\d+$/.test(source)) return each;
+    return bigint || String(each) !== source ? BigInt(source) : each;
   });
-  return rounded;
 }
 
-/**
- * Like JSON.stringify, but a bigint becomes an exact number. Rejects the values that would silently become `null` or
- * `{}`, and the numbers in `rounded`.
- */
-export function encodeJson(value: unknown, rounded?: ReadonlySet<unknown>): string {
+/** Like JSON.stringify, but a bigint becomes an exact number. Rejects the values that would become `null` or `{}`. */
+export function encodeJson(value: unknown): string {
   const text = JSON.stringify(value, function (this: Record<string, unknown>, name, each: unknown) {
-    if (typeof this[name] === 'bigint') return `${bigintTag().prefix}${this[name]}`; // even if BigInt has a toJSON
-    if (rounded?.has(each)) throw new RangeError('a stored integer would be rounded: use json({ bigint: true })');
+    const original = this[name]; // even if BigInt has a toJSON
+    if (typeof original === 'bigint') return sourceJson.rawJSON(String(original));
     const notFinite = typeof each === 'number' && !Number.isFinite(each);
     if (notFinite || each instanceof Map || each instanceof Set || each instanceof Promise) {
       throw new TypeError(`${String(each)} cannot be encoded as JSON`);
@@ -66,7 +39,7 @@ export function encodeJson(value: unknown, rounded?: ReadonlySet<unknown>): stri
     return each;
   });
   if (text === undefined) throw new TypeError(`${typeof value} cannot be encoded as JSON`);
-  return randomTag ? text.replace(randomTag.pattern, '$1') : text;
+  return text;
 }
 
 export function isPlainObject(value: unknown): value is Record<string, unknown> {

@@ -406,13 +406,11 @@ TEST_CASE("a pause after its lookup does not make a patch newer", "[late]") {
   const kv::Put later = keyed(write_of(Kind::document, 1), t.new_session());
   REQUIRE(t.coordinate(replicas[2], replicas[1], later));
   t.pass(200ms);
-  // Writes of other keys advance the clocks of the first replica.
-  for (unsigned number = 0; number < 8; ++number) {
-    kv::Put other = value_put("other");
-    other.name.key = std::to_string(number);
-    other.w = 1;
-    REQUIRE(succeeded(t.put(replicas[0], other)));
-  }
+  // A write of another key advances the clock of the first replica.
+  kv::Put other = value_put("other");
+  other.w = 1;
+  while (t.replicas(other.name).front() != replicas[0]) other.name.key += 'k';
+  REQUIRE(succeeded(t.put(replicas[0], other)));
   REQUIRE(!delayed->has_value());
   t.pass(5s);
   REQUIRE(delayed->has_value());
@@ -437,7 +435,8 @@ TEST_CASE("a full archive rejects opaque keys instead of forgetting them", "[arc
   CHECK(add("busy", "new").error().detail.contains("Idempotency-Key"));
   CHECK(add("busy", "0").has_value());
   CHECK(add("quiet", "new").has_value());
-  CHECK(add("busy", sdk::WriteAttempts({1, world.clock().wall()}).key()).has_value());
+  const sdk::Session session{1, world.clock().wall()};
+  CHECK(add("busy", sdk::WriteAttempts(session).key()).has_value());
   world.scheduler().run_for(11min);
   CHECK(add("busy", "new").has_value());
   const auto sum = sim::run(world.scheduler(), sim::outside,

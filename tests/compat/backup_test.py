@@ -21,7 +21,7 @@ from golden_history import BackupLogs
 from golden_lineage import PartialBases
 from golden_types import assert_every_type
 from older_commands import OlderCommands
-from releases import V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0
+from releases import V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0
 from servers import CURRENT, output_of
 from stored_values import bytes_of, content_of, escape, read_values, unexpired
 
@@ -91,9 +91,10 @@ class Backups:
         for bucket in self.expected["buckets"]:
             found = node.call("GET", f"/v1/buckets/{bucket['name']}")
             kept = bucket.keys() - {"generation"}
-            # In these releases, sloppy=true was the default and no choice, so a restore does not bring it back.
+            # Up to 0.8.0, sloppy=true was the default and no choice, so a restore does not bring it back.
+            sloppy = bucket["sloppy"] and self.release.has_strict_buckets
             self.assertEqual({name: found.get(name) for name in kept},
-                             {name: bucket[name] for name in kept} | {"sloppy": False})
+                             {name: bucket[name] for name in kept} | {"sloppy": sloppy})
 
         lease = node.call("POST", "/v1/leases/jobs", {"ttl": 600})["lease"]
         token = node.call("POST", "/v1/locks/jobs/nightly", {"lease": lease})["token"]
@@ -163,6 +164,18 @@ class BackupLogs080(BackupLogs, unittest.TestCase):
 
 class PartialBases080(PartialBases, unittest.TestCase):
     release = V0_8_0
+
+
+class Backups090(Backups, unittest.TestCase):
+    release = V0_9_0
+
+
+class BackupLogs090(BackupLogs, unittest.TestCase):
+    release = V0_9_0
+
+
+class PartialBases090(PartialBases, unittest.TestCase):
+    release = V0_9_0
 
 
 class BackupsByOlderCommands(OlderCommands, unittest.TestCase):

@@ -3,9 +3,10 @@ import pathlib
 import re
 import shutil
 import time
+from collections.abc import Iterable
 
 import servers
-from releases import BASE_LEVEL, REMOVED_SETTINGS
+from releases import REMOVED_SETTINGS
 
 NAMES = ["n1", "n2", "n3"]
 WRITTEN_AT = 1_735_689_600  # 2025-01-01, by the clocks of the nodes that wrote it
@@ -43,13 +44,19 @@ def clock_set_to(unix_seconds: int, directory: pathlib.Path) -> dict[str, str]:
     return {"LD_PRELOAD": str(library)}
 
 
+def without_settings(config: str, names: Iterable[str]) -> str:
+    for name in names:
+        config = re.sub(rf"(?m)^{name} *=.*\n", "", config)
+    return config
+
+
 def copy_golden(release, add_cleanup, folder="."):
     """A private copy, without removed settings. git does not keep the permissions that a node requires."""
     root = shutil.copytree(release.cluster / folder, servers.temporary_directory(add_cleanup) / "cluster")
     for path in (root, *root.rglob("*")):
         path.chmod(0o700 if path.is_dir() else 0o600)
     for config in root.glob("*.toml"):
-        config.write_text(re.sub(rf"(?m)^({'|'.join(REMOVED_SETTINGS)}) *=.*\n", "", config.read_text()))
+        config.write_text(without_settings(config.read_text(), REMOVED_SETTINGS))
     return root
 
 
@@ -60,6 +67,7 @@ def golden_servers(release, add_cleanup, folder="."):
     shift = nodes[0].port - int(re.search(r"http_port = (\d+)", nodes[0].config.read_text())[1])
     for node in nodes:
         add_cleanup(node.kill)
+        node.serving_level = release.serving_level
         config = node.config.read_text().replace("127.0.0.1", node.host)
         config = re.sub(r"(?<=_port = )\d+|(?<=\d:)\d+", lambda old: str(int(old[0]) + shift), config)
         node.config.write_text((renew_certificate(node) if "security_dir" in config else "") + config)
@@ -84,11 +92,39 @@ def start_golden(nodes: list[servers.Server], **environment: str) -> None:
 
 
 def wait_until_serving(nodes: list[servers.Server]) -> None:
-    """Waits for launched golden nodes. They serve once the level has risen by itself, and no further."""
+    """Waits for launched golden nodes. A level below the base level rises to it by itself, and no further."""
     servers.wait_until_started(nodes)
     servers.wait_until_connected(nodes)
     levels = {node.feature_level() for node in nodes}
-    assert levels == {BASE_LEVEL}, f"the nodes serve at feature levels {levels}"
+    assert levels == {nodes[0].serving_level}, f"the nodes serve at feature levels {levels}"
+
+
+def response_to(node: servers.Server, probe: str) -> servers.cluster.Answer | None:
+    """None while the port is closed."""
+    assert node.is_running(), node.log_tail()
+    try:
+        return node.ask("GET", probe)
+    except servers.TRANSPORT_ERRORS:
+        return None
+
+
+def awaited_by(node: servers.Server) -> set[str]:
+    """The other members that a waiting node names. Empty without a leader, because none can then register."""
+    response = response_to(node, "/readyz")
+    if not response or response.status != 503 or b"cluster recover" in response.body:
+        return set()
+    return set(re.findall(r"\bn\d\b", response.body.decode())) - {node.name}
+
+
+def launch_without(missing: servers.Server, nodes: list[servers.Server], binary: str = servers.CURRENT,
+                   **environment: str) -> None:
+    """Launches the other nodes, and waits until they have registered and lack only `missing`."""
+    others = [node for node in nodes if node is not missing]
+    for node in others:
+        node.launch(binary, **environment)
+    for node in others:
+        servers.wait_until(lambda: awaited_by(node) == {missing.name},
+                           lambda: f"{node.name} waits for {missing.name} alone\n{node.log_tail()}")
 
 
 def follow_watch(node, bucket, cursor, count):

@@ -62,7 +62,9 @@ def write_lives(node: Server, log: BackupLog, clock: dict[str, str]) -> list[str
         times.append(restorable_time(node, log))
         output_of(log.restore(node, times[1], "--bucket", RESTORED))
         convert(node, CONVERTED, clock)
-        node.call("DELETE", f"/v1/buckets/{TRUNCATED}?keep=properties")
+        # From 0.9.0 on, it fails if the follower is slow to confirm the last writes.
+        servers.wait_until(lambda: node.ask("DELETE", f"/v1/buckets/{TRUNCATED}?keep=properties").status == 204,
+                           "the bucket is truncated")
         restorable_time(node, log)  # so that step 2 is in the log, and in no base
         steps.write(node, 2)
         return [*times, restorable_time(node, log)]

@@ -7,6 +7,7 @@ import json
 import servers
 from golden_cluster import golden_servers, wait_until_serving
 from golden_types import update
+from releases import Release
 from servers import CURRENT, output_of
 from stored_values import bytes_of, query_keys, read_values, scan_values
 
@@ -20,6 +21,7 @@ BUCKETS = {
     "strong": {"regions": "eu:2,us:1", "conflict": "strong", "shards": 1, "home": "eu"},
 }
 DEFAULT_REGIONS = "eu:2,us:1"
+SCOPES = ("each", "global", "local")  # each marks a strict write with another quorum system
 BACKUPS = 4  # the last lacks the region us
 
 
@@ -37,17 +39,18 @@ def write_chain_values(node, backup, scope="each"):
     assert all(result["status"] < 300 for result in results), results
 
 
-def set_default_regions(nodes: list[servers.Server], regions: str) -> None:
-    output_of(nodes[0].command("bucket", "defaults", f"regions={regions}"))
+def set_default_regions(nodes: list[servers.Server], regions: str, *properties: str) -> None:
+    output_of(nodes[0].command("bucket", "defaults", f"regions={regions}", *properties))
     servers.wait_until_settled(nodes)
     servers.wait_until_connected(nodes)
 
 
-def write_default_regions(nodes: list[servers.Server]) -> None:
+def write_default_regions(release: Release, nodes: list[servers.Server]) -> None:
     """The indexed bucket `follower` has a key before the defaults move it."""
     assert nodes[0].put("old", '{"from":"before"}', bucket="follower").status == 201
     servers.create_index(nodes, "follower", "origin", {"fields": ["-from"]})
-    set_default_regions(nodes, DEFAULT_REGIONS)
+    # From 0.9.0 on, the scope has no default.
+    set_default_regions(nodes, DEFAULT_REGIONS, *["scope=local"] * release.has_strict_buckets)
 
 
 def write_during_the_cut(release, node):
@@ -75,7 +78,10 @@ def write_cluster(release, binary, nodes, output, clock):
     for key in ("deleted-in-eu", "deleted-in-us"):
         assert us[0].put(key, b"old", bucket="both", query="?scope=each").status == 201
     if release.has_default_regions:
-        write_default_regions(nodes)
+        write_default_regions(release, nodes)
+    if release.has_strict_buckets:
+        for scope in SCOPES:
+            assert eu[0].put(f"scope-{scope}", scope, bucket="both", query=f"?scope={scope}").status == 201
     for backup in range(BACKUPS - 1):
         write_chain_values(eu[0], backup)
         output_of(eu[0].command("backup", "create", output / "backups", **clock))
@@ -101,9 +107,9 @@ def located(node):
                   for region in node.call("GET", f"/v1/ring/locate/chain/{key}")["regions"]} for key in "abcdefgh"}
 
 
-def synchronize(nodes):
+def synchronize(nodes, regions=REGIONS):
     for node in nodes:
-        servers.wait_until(lambda: node.command("hints", "sync", "--region", REGIONS[node.name]).returncode == 0,
+        servers.wait_until(lambda: node.command("hints", "sync", "--region", regions[node.name]).returncode == 0,
                            lambda: f"the region of {node.name} has every write\n{node.log_tail()}")
 
 
@@ -124,6 +130,8 @@ class Regions:
     def test_the_writes_of_both_sides_converge(self):
         expected = {"k": [b"old"], "from-eu": [b"new"], "from-us": [b"new"], "concurrent": [b"eu", b"us"],
                     "deleted-in-eu": [], "deleted-in-us": []}
+        if self.release.has_strict_buckets:
+            expected |= {f"scope-{scope}": [scope.encode()] for scope in SCOPES}
         for node in self.nodes:
             found = {key: sorted(map(bytes_of, read_values(node, "both", key, "?r=1&pr=1"))) for key in expected}
             self.assertEqual(found, expected, node.name)

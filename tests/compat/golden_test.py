@@ -4,7 +4,6 @@
 The data is in tests/golden/cluster-VERSION; make_golden.py shows what was written. All members start together, and
 start_test.py has the other ways to start.
 """
-import json
 import unittest
 
 import servers
@@ -14,20 +13,23 @@ from golden_cluster import CHANGES, NAMES, copy_golden, golden_servers, start_go
 from golden_composite_keys import CompositeKeyChecks
 from golden_continuity import Continuity
 from golden_documents import DocumentChecks
+from golden_files import Files
 from golden_history import History
 from golden_indexes import IndexChecks
 from golden_large_values import LargeValueChecks
+from golden_level_9 import Level9Formats, StoredConfirmation
 from golden_lineage import Lineage
 from golden_model import assert_model, assert_values
-from golden_raised import Raised
+from golden_raised import KeptSloppy, Raised
 from golden_regions import DefaultRegions, Regions
 from golden_sessions import SessionChecks
+from golden_strict import Strict
 from golden_strong_indexes import StrongIndexChecks
 from golden_tables import ENCRYPTED_TABLE, TableChecks
 from golden_transfer import Transfer
 from golden_types import DOCUMENT, TypeChecks
 from make_golden_additions import AUTOPILOT
-from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0
+from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0
 from servers import CURRENT
 from shard_load import has_grown
 from stored_values import bytes_of, content_of, escape, read_values, unexpired
@@ -36,39 +38,6 @@ from stored_values import bytes_of, content_of, escape, read_values, unexpired
 def expected_keys(release, bucket):
     return {record["key"]: unexpired(record["values"])
             for record in release.expected["keys"] if record["bucket"] == bucket}
-
-
-class Files:
-    """Checks of the files of `release` that start no node."""
-
-    def test_every_database_passes_verification_and_has_tables_and_an_unflushed_log(self):
-        root = copy_golden(self.release, self.addCleanup)
-        key = {"OURO_ENCRYPTION_KEY_FILE": str(root / "security/master.key")} if self.release.has_security else {}
-        strong = ["strong"] if self.release.has_strong_buckets else []
-        for name in NAMES:
-            for database in ("data", "meta", *strong):
-                verified = servers.run(CURRENT, "engine", "verify", root / name / database, **key)
-                self.assertEqual(verified.returncode, 0, verified)
-            for database in ("data", *strong):
-                stats = json.loads(
-                    servers.run(CURRENT, "engine", "stats", "--json", root / name / database, **key).stdout)
-                self.assertGreater(stats["tables"][0]["levels"][0]["entries"], 30 if database == "data" else 5)
-                self.assertGreater(stats["log_changes"], 100 if database == "data" else 20)
-
-    def test_configuration_files_are_accepted(self):
-        root = copy_golden(self.release, self.addCleanup)
-        for name in ("sample.toml", *self.release.settings, *(f"{name}.toml" for name in NAMES)):
-            checked = servers.run(CURRENT, "config", "check", name, cwd=root)
-            self.assertEqual(checked.returncode, 0, checked)
-
-    def test_every_setting_in_a_file_keeps_its_meaning(self):
-        root = copy_golden(self.release, self.addCleanup)
-        for name, expected in self.release.settings.items():
-            shown = servers.run(CURRENT, "config", "show", "--json", "--config", name, cwd=root)
-            self.assertEqual(shown.returncode, 0, shown)
-            self.assertEqual({setting["name"]: setting["value"]
-                              for setting in json.loads(shown.stdout)["settings"]
-                              if setting["origin"] == "file"}, expected)
 
 
 class Encryption(unittest.TestCase):
@@ -194,7 +163,8 @@ class Cluster:
             self.assertEqual(self.nodes[0].get(node.name, "new").body, b"new")
 
     def test_with_the_highest_level_raised_by_hand_and_a_restart_the_data_is_unchanged(self):
-        self.assertEqual([each["grade"] for each in servers.findings(self.nodes[0], "feature_level_due")], ["warning"])
+        self.assertEqual([each["grade"] for each in servers.findings(self.nodes[0], "feature_level_due")],
+                         ["warning"] * (self.release.level < servers.highest_level()))
         servers.raise_feature_level(self.nodes, servers.highest_level())
         for node in self.nodes:
             node.stop()
@@ -205,7 +175,8 @@ class Cluster:
         servers.wait_until_strict(self.nodes, "plain")
         self.assertEqual(servers.findings(self.nodes[0], "feature_level_due"), [])
         # The first has a numeric w, and the second one replica. Strong buckets now show sloppy=false too.
-        self.assert_properties(lambda bucket: {"sloppy": bucket.get("name") in ("emptied", "single")})
+        self.assert_properties(lambda bucket: {} if self.release.has_strict_buckets else
+                               {"sloppy": bucket.get("name") in ("emptied", "single")})
 
 
 class Files010(Files, unittest.TestCase):
@@ -465,6 +436,50 @@ class Continuity080(Continuity, unittest.TestCase):
 
 
 class Raised080(Raised, unittest.TestCase):
+    pass
+
+
+class Files090(Level9Formats, Files080):
+    release = V0_9_0
+
+
+class Cluster090(Cluster080):
+    release = V0_9_0
+
+
+class Confirmation090(StoredConfirmation, unittest.TestCase):
+    release = V0_9_0
+
+
+class RebuiltCluster090(RebuiltCluster040):
+    release = V0_9_0
+
+
+class Regions090(Regions040):
+    release = V0_9_0
+
+
+class Transfer090(Transfer040):
+    release = V0_9_0
+
+
+class History090(History, unittest.TestCase):
+    release = V0_9_0
+
+
+class Lineage090(Lineage, unittest.TestCase):
+    release = V0_9_0
+
+
+class Continuity090(Continuity, unittest.TestCase):
+    release = V0_9_0
+
+
+class Strict090(Strict, unittest.TestCase):
+    release = V0_9_0
+
+
+class KeptSloppy090(KeptSloppy, unittest.TestCase):
     pass
 
 

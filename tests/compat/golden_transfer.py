@@ -4,7 +4,7 @@ n2 is replacing n1, the only other node, so in the end it serves exactly what it
 """
 import servers
 from golden_cluster import golden_servers
-from releases import BASE_LEVEL, Release
+from releases import Release
 from servers import CURRENT, output_of
 from stored_values import query_keys, scan_values
 
@@ -85,7 +85,7 @@ class Transfer:
                         OURO_TRANSFER_MIB_PER_SECOND="1")
         wait_for_source(source, source.is_ready, "the source is ready")
         receiver.wait_until_ready()
-        self.assertEqual(receiver.feature_level(), BASE_LEVEL)
+        self.assertEqual(receiver.feature_level(), self.release.serving_level)
         expected = values_of(self.release)
         for deleted, replaced in zip(KEYS[::500], KEYS[1::500]):
             servers.wait_until(lambda: receiver.delete(deleted, BUCKET).status in (204, 404), "a delete succeeds")

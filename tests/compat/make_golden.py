@@ -5,7 +5,7 @@ usage: tests/compat/make_golden.py BINARY DIRECTORY
 
 BINARY is a release that releases.py lists. The cluster uses the features that this release has.
 From 0.3.0 on, the folders regions/ and transfer/ hold two more clusters. 0.6.0 adds history/, 0.7.0 lineage/,
-and 0.8.0 continuity/, level-7/ and lost-member/.
+0.8.0 continuity/, level-7/ and lost-member/, and 0.9.0 strict/ and kept-sloppy/.
 The cluster stores the path of its backups, so record in a temporary DIRECTORY and move it afterwards.
 
 A node may flush its log by itself. golden_test.py then fails for want of an unflushed log: record again.
@@ -33,14 +33,15 @@ import golden_lineage
 import golden_raised
 import golden_regions
 import golden_sessions
+import golden_strict
 import golden_strong_indexes
 import golden_tables
 import golden_transfer
 import golden_types
 import make_golden_additions as additions
 import servers
-from golden_cluster import FIRST_PORT, LONGEST_TTL, NAMES, WRITTEN_AT, clock_set_to
-from releases import V0_8_0, Release, release_of
+from golden_cluster import FIRST_PORT, LONGEST_TTL, NAMES, WRITTEN_AT, clock_set_to, without_settings
+from releases import REMOVED_SETTINGS, V0_8_0, V0_9_0, Release, release_of
 from servers import Server, output_of
 from stored_values import bytes_of, escape, read_values
 
@@ -172,14 +173,30 @@ def flush(writer, nodes):
     writer.delete("filler", "filler")
 
 
+def write_made_strict(writer: Writer, nodes: list[Server]) -> None:
+    """A bucket that has sloppy writes from before its conversion, and a strict one from after it."""
+    bucket = "made-strict"
+    servers.set_bucket(nodes, bucket, {"sloppy": True})
+    for key in ("kept", "replaced"):
+        writer.put(bucket, key, "sloppy")
+    servers.set_bucket(nodes, bucket, {"sloppy": False})
+    servers.wait_until_strict(nodes, bucket)
+    writer.put(bucket, "replaced", "strict")
+
+
 def write_with_all_nodes_up(release, writer, nodes):
     """Returns the tokens that a client holds across the upgrade."""
     server = writer.server
     for bucket, properties in BUCKETS.items():
-        server.call("PUT", f"/v1/buckets/{bucket}", properties)
+        # Only a sloppy bucket acknowledges a write whose only copy is a hint.
+        sloppy = {"sloppy": True} if release.has_strict_buckets and bucket == "single" else {}
+        server.call("PUT", f"/v1/buckets/{bucket}", properties | sloppy)
     server.call("PUT", "/v1/buckets", {"defaults": {"siblings_max": 32}})
     servers.wait_until_connected(nodes)
     write_every_kind(writer, "table")
+    if release.has_strict_buckets:
+        write_made_strict(writer, nodes)
+        writer.put("plain", "table/backfill", "was missing", only_missing=True)
     for bucket, key in (("plain", "replaced"), ("plain", "removed"), ("plain", "hinted-delete"),
                         ("dropped", "old"), ("emptied", "old")):
         writer.put(bucket, key, "in an SSTable")
@@ -197,6 +214,8 @@ def write_with_all_nodes_up(release, writer, nodes):
 
     watch = server.call("GET", "/v1/watch/events?feed=longpoll&since=now&timeout=1000")
     write_every_kind(writer, "log")
+    if release.has_strict_buckets:
+        writer.put("plain", "log/backfill", "was missing", only_missing=True)
     writer.put("plain", "replaced", "in the log")
     writer.delete("plain", "removed")
     writer.delete("events", "table0")
@@ -305,6 +324,8 @@ def write_cluster(release, binary, nodes, output, clock):
     if release.has_dynamodb:
         additions.write_tenant(first, expected)
         additions.write_operator_state(first)
+    if release.has_strict_buckets:
+        additions.write_guarded_access(first, expected)
     expected.update(write_typed_tables(release, nodes))
     write_level_5_keys(release, nodes, "table")
     expected.update(write_with_all_nodes_up(release, writer, nodes))
@@ -360,8 +381,9 @@ def write_configs(release, binary, output):
     (output / "sample.toml").write_bytes(output_of(servers.run(binary, "config", "sample")))
     expected = {}
     added = {name: text for (name, since), text in additions.CONFIGS.items() if since.level <= release.level}
+    removed = [name for name, level in REMOVED_SETTINGS.items() if level <= release.level]
     for name, text in {"joiner": JOINER_CONFIG, **added}.items():
-        (output / f"{name}.toml").write_text(text)
+        (output / f"{name}.toml").write_text(without_settings(text, removed))
         shown = servers.run(binary, "config", "show", "--json", "--config", f"{name}.toml", cwd=output)
         settings = json.loads(output_of(shown))["settings"]
         expected[f"{name}_settings"] = {setting["name"]: setting["value"]
@@ -407,13 +429,16 @@ def main(binary, output):
                                     ("transfer", golden_transfer, release.has_regions),
                                     ("history", golden_history, release.has_history),
                                     ("lineage", golden_lineage, release.has_lineage),
-                                    ("continuity", golden_continuity, release.has_merged_hints)):
+                                    ("continuity", golden_continuity, release.has_merged_hints),
+                                    ("strict", golden_strict, release.has_strict_buckets)):
         if applies:
             write = functools.partial(module.write_cluster, release)
             expected[folder] = record(write, binary, module.NAMES, output / folder)
     if release == V0_8_0:
         record(golden_raised.write_level_7, binary, NAMES, output / "level-7")
         record(golden_raised.write_lost_member, binary, NAMES[:2], output / "lost-member")
+    if release == V0_9_0:
+        record(golden_raised.write_kept_sloppy, binary, NAMES, output / "kept-sloppy")
     expected.update(write_configs(release, binary, output))
     (output / "expected.json").write_text(format_expected(expected))
 

@@ -5,7 +5,7 @@ import pathlib
 import shutil
 
 import servers
-from releases import V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0
+from releases import V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_9_0
 from servers import output_of
 from stored_values import bytes_of, escape, read_values
 
@@ -23,6 +23,8 @@ USERS = {"shop": {"roles": ["tenant"], "rate_limit": 500}, "worker": {"roles": [
 TOKENS = {"permanent": {"user": "shop"}, "long": {"user": "shop", "ttl": CENTURY},
           "expired": {"user": "shop", "ttl": 3600}, "revoked": {"user": "shop"},
           "of_deleted_user": {"user": "former"}, "worker": {"user": "worker"}}
+
+GUARDED = "guarded"  # a role and a user
 
 AUTOPILOT = {"enabled": True, "down_after_seconds": None, "stable_for_seconds": 45}
 
@@ -109,6 +111,7 @@ no_fair_pacing = true
 scrub_period_hours = 24
 """,
     ("tables", V0_6_0): "record_aws_settings = true\n",
+    ("upgrade", V0_9_0): 'upgrade_without = ["n3", "n4"]\naccept_data_loss = true\n',
 }
 
 # bucket, key: value, or None if the key is deleted
@@ -136,6 +139,21 @@ def write_tenant(server: servers.Server, expected: dict) -> None:
     for kind, document in (("roles", {"grants": grants}), ("users", {"roles": ["app"], "byte_rate_limit": 10**6})):
         server.call("PUT", f"/v1/auth/{kind}/app", document)
         expected[kind].append(server.call("GET", f"/v1/auth/{kind}/app"))
+
+
+def write_guarded_access(server: servers.Server, expected: dict) -> None:
+    """Adds a role and a user to the result of write_access(), and changes each with If-Match.
+
+    Only a change without `force` has the guard of the last administrator.
+    """
+    for kind, first, second in (("roles", {"grants": []}, {"grants": [{"verbs": ["metrics"]}]}),
+                                ("users", {"roles": []}, {"roles": [GUARDED]})):
+        target = f"/v1/auth/{kind}/{GUARDED}"
+        server.call("PUT", f"{target}?force=true", first)
+        headers = {**servers.JSON, "If-Match": server.ask("GET", target).headers["etag"]}
+        changed = server.ask("PUT", target, json.dumps(second), headers)
+        assert changed.status == 200, changed
+        expected[kind].append(server.call("GET", target))
 
 
 def write_operator_state(server: servers.Server) -> None:

@@ -9,7 +9,8 @@ GOLDEN = pathlib.Path(__file__).resolve().parents[1] / "golden"
 # The lowest feature level at which the current build serves. It raises a cluster from below by itself.
 BASE_LEVEL = 8
 # The upgrade notes have users delete these from their configuration files, and the tests do so in their copies.
-REMOVED_SETTINGS = ("query_plus_literal",)
+# Each has the level of the first release that lacks it.
+REMOVED_SETTINGS = {"query_plus_literal": 9}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -85,6 +86,16 @@ class Release:
         """Also text records of documents, composite index keys, backup continuity and reports of dead letters."""
         return self.level >= 8
 
+    @property
+    def has_strict_buckets(self) -> bool:
+        """By default. Also backfills, access guards, and the stored confirmation of grants."""
+        return self.level >= 9
+
+    @property
+    def serving_level(self) -> int:
+        """The feature level at which the current build serves its golden clusters."""
+        return max(self.level, BASE_LEVEL)
+
     @functools.cached_property
     def binary(self):
         """The path of its program, which is built on first use. Only for PREVIOUS."""
@@ -116,8 +127,9 @@ V0_5_0 = Release("0.5.0", level=5)
 V0_6_0 = Release("0.6.0", level=6)
 V0_7_0 = Release("0.7.0", level=7)
 V0_8_0 = Release("0.8.0", level=8)
-RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0)
-PREVIOUS = RELEASES[-1]  # the only one whose programs work with the current build
+V0_9_0 = Release("0.9.0", level=9)
+RELEASES = (V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0)
+PREVIOUS = V0_8_0  # the release from which the current build takes a rolling upgrade, and whose programs must work
 
 
 def release_of(binary: str) -> Release:

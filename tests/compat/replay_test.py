@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""The current build replays the metadata log of every golden cluster to the state that 0.8.0 reached.
+"""The current build replays the metadata log of every golden cluster to the state that a release reached.
 
-That state is in tests/golden/cluster-VERSION/replayed.json, as replayed_metadata.py wrote it.
+That state is in tests/golden/cluster-VERSION/replayed.json, as replayed_metadata.py wrote it with the program of
+that VERSION, or of 0.8.0 for the earlier ones.
 """
 import json
 import unittest

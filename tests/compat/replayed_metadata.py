@@ -16,7 +16,7 @@ from releases import BASE_LEVEL, RELEASES, Release, release_of
 from servers import Server, output_of
 
 # transfer/ continues its change as soon as it runs, so only its stopped nodes are read.
-FOLDERS = (".", "regions", "transfer", "history", "lineage", "level-7")
+FOLDERS = (".", "regions", "transfer", "history", "lineage", "level-7", "kept-sloppy")
 # What depends on the time, on the addresses of the copy, on the data, or on the commands of the new run.
 VOLATILE = {"epoch", "as_of", "http", "peer", "boot", "feature_level_max", "reachable", "liveness", "leftover_arcs",
             "bytes", "age_seconds", "percent", "state", "waiting_for"}

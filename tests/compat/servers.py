@@ -69,6 +69,7 @@ class Server(cluster.Node):
         self.config, self.log = self.root / f"{name}.toml", self.root / f"{name}.log"
         self.binary = self.process = None
         self.credentials = {}  # the environment variables that authenticate a command
+        self.serving_level = None  # of a golden node, the feature level at which it must serve
 
     def security_setting(self):
         return f'security_dir = "security/nodes/{self.name}"\n' if self.tls else ""

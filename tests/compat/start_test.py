@@ -7,41 +7,15 @@ import re
 import unittest
 
 import servers
-from golden_cluster import CHANGES, follow_watch, golden_servers, start_golden, wait_until_serving
+from golden_cluster import (CHANGES, follow_watch, golden_servers, launch_without, response_to, start_golden,
+                            wait_until_serving)
 from golden_model import assert_model, write_metadata_snapshot
-from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0
+from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0
 from servers import CURRENT, Server, output_of
 
 OPTION = "--upgrade-without"
 RAISED = b'msg="upgrade"'  # in the log of the node that proposed the raise
 POLL_SECONDS = 0.002  # short enough to kill the nodes between two steps of the raise
-
-
-def response_to(node: Server, probe: str) -> servers.cluster.Answer | None:
-    """None while the port is closed."""
-    assert node.is_running(), node.log_tail()
-    try:
-        return node.ask("GET", probe)
-    except servers.TRANSPORT_ERRORS:
-        return None
-
-
-def awaited_by(node: Server) -> set[str]:
-    """The other members that a waiting node names. Empty without a leader, because none can then register."""
-    response = response_to(node, "/readyz")
-    if not response or response.status != 503 or b"cluster recover" in response.body:
-        return set()
-    return set(re.findall(r"\bn\d\b", response.body.decode())) - {node.name}
-
-
-def launch_without(missing: Server, nodes: list[Server]) -> None:
-    """Launches the other nodes, and waits until they have registered and lack only `missing`."""
-    others = [node for node in nodes if node is not missing]
-    for node in others:
-        node.launch(CURRENT)
-    for node in others:
-        servers.wait_until(lambda: awaited_by(node) == {missing.name},
-                           lambda: f"{node.name} waits for {missing.name} alone\n{node.log_tail()}")
 
 
 def kill(nodes: list[Server]) -> None:
@@ -182,6 +156,10 @@ class Start070(Raise, unittest.TestCase):
 
 class Start080(PendingHints, unittest.TestCase):
     release = V0_8_0
+
+
+class Start090(PendingHints, unittest.TestCase):
+    release = V0_9_0
 
 
 if __name__ == "__main__":

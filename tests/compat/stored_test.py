@@ -11,7 +11,7 @@ import unittest
 import servers
 from golden_cluster import golden_servers, start_golden
 from make_golden_stored import BUCKET, TEXTS, encoded
-from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0
+from releases import V0_1_0, V0_2_0, V0_3_0, V0_4_0, V0_5_0, V0_6_0, V0_7_0, V0_8_0, V0_9_0
 from servers import CURRENT, output_of
 
 CONTENT = ("status", "value", "value_base64", "content_type", "content_type_base64", "meta", "meta_base64")
@@ -100,6 +100,10 @@ class Stored070(Stored, unittest.TestCase):
 
 class Stored080(Stored, unittest.TestCase):
     release = V0_8_0
+
+
+class Stored090(Stored, unittest.TestCase):
+    release = V0_9_0
 
 
 if __name__ == "__main__":

@@ -333,6 +333,13 @@ std::optional<int> held_back(const BucketArguments& arguments) {
                  "pass --yes to delete all keys of " + arguments.name);
 }
 
+void add_removal_flags(CLI::App& command, BucketArguments& arguments) {
+  command.add_flag("--ignore-unreachable", arguments.ignore_unreachable,
+                   "Go on even if nodes that do not answer could still serve the bucket");
+  command.add_flag("--discard-unsaved", arguments.discard_unsaved,
+                   "Go on even if the backup follower has not saved the last writes");
+}
+
 Request removal_request(const BucketArguments& arguments, std::string target) {
   if (arguments.ignore_unreachable)
     target = with_query_parameter(target, "ignore_unreachable", "1");
@@ -462,12 +469,7 @@ void add_buckets(CLI::App& app, Chosen& chosen) {
   drop.add_flag("--yes", arguments->yes, "Do not prompt for confirmation");
   drop.add_flag("--dry-run", arguments->dry_run,
                 "Check whether the bucket can be dropped, without dropping it");
-  for (CLI::App* const each : {&truncate, &drop}) {
-    each->add_flag("--ignore-unreachable", arguments->ignore_unreachable,
-                   "Go on even if nodes that do not answer could still serve the bucket");
-    each->add_flag("--discard-unsaved", arguments->discard_unsaved,
-                   "Go on even if the backup follower has not saved the last writes");
-  }
+  for (CLI::App* const each : {&truncate, &drop}) add_removal_flags(*each, *arguments);
   on_chosen(drop, chosen, [arguments] { return drop_bucket(*arguments); });
   add_bucket_convert(group, chosen);
   add_shard_commands(group, chosen);

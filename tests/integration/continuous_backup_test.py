@@ -167,7 +167,7 @@ class ContinuousBackup(FollowerTest):
         buckets = ("dynamodb", "more", "other")
         follower = self.follow(*buckets)
         follower.send_signal(signal.SIGSTOP)
-        truncated = run_ouro("bucket", "truncate", "other", "--yes", *self.flags)
+        truncated = run_ouro("bucket", "truncate", "other", "--yes", "--discard-unsaved", *self.flags)
         self.assertEqual(truncated.returncode, 0, truncated.stderr)
         gap = self.now()
         follower.send_signal(signal.SIGCONT)

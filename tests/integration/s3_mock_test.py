@@ -63,6 +63,7 @@ class MockTest(BackupTest):
         return str(new.rename(path))
 
     def run_backup(self, code, *arguments, **environment):
+        self.node.ask("DELETE", "/v1/backup/last")  # the tests empty one destination again and again
         done = super().run_backup(code, *arguments, **environment)
         self.assertNotIn(b"s3cret", done.stdout + done.stderr)
         return done

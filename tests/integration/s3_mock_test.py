@@ -63,7 +63,8 @@ class MockTest(BackupTest):
         return str(new.rename(path))
 
     def run_backup(self, code, *arguments, **environment):
-        self.node.ask("DELETE", "/v1/backup/last")  # the tests empty one destination again and again
+        for record in "last", "last/follower":  # the tests empty one destination again and again
+            self.node.ask("DELETE", f"/v1/backup/{record}")
         done = super().run_backup(code, *arguments, **environment)
         self.assertNotIn(b"s3cret", done.stdout + done.stderr)
         return done

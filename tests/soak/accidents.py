@@ -39,7 +39,12 @@ class Invoices(Notes):
 
 def destroy(cluster: Deployment, words: list[str]) -> bool:
     """Whether the command has promised that the follower saved everything. A repetition destroys a second time."""
-    done = run_ouro(*words, *cluster.flags(), timeout=WAIT_SECONDS_MAX)
+    deadline = time.monotonic() + WAIT_SECONDS_MAX
+    while True:  # a refusal has changed nothing
+        done = run_ouro(*words, *cluster.flags(), timeout=WAIT_SECONDS_MAX)
+        if b"nothing was deleted" not in done.stderr or time.monotonic() > deadline:
+            break
+        time.sleep(1)
     if done.returncode == 0 and b"follower" not in done.stderr.partition(b"warning")[2]:
         return True
     cluster.report.say(f"ouro {words[0]} {words[1]} exited with {done.returncode}: {done.stderr.decode()}")

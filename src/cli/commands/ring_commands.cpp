@@ -139,12 +139,16 @@ std::string replication_line(client::Client& client, const Reach& reach) {
   return "\n" + escaped(overview.at("replication").value("sentence", "")) + "\n";
 }
 
-/// No request for the ring changes anything, whatever its method.
-bool is_safe(std::string_view json) {
+/// Scripts stop a node if this succeeds, so a response without a verdict must fail too.
+int stop_exit_code(std::string_view json) {
   const Json outage = Json::parse(json, nullptr, false);
-  return outage.is_object() && outage.value("safe", true);
+  if (outage.contains("safe")) return outage.at("safe") == true ? done : failed;
+  say_error("the node did not say whether the stop is safe, or count the nodes that are down",
+            "pass a node of release 0.9.0 or later with --node, or check ouro cluster status");
+  return failed;
 }
 
+/// No request for the ring changes anything, whatever its method.
 int ask_about_ring(const Reach& reach, const Request& request,
                    Result<std::string> (*render)(std::string_view)) {
   return with_client(reach, request, [&](client::Client& client) -> int {
@@ -154,7 +158,7 @@ int ask_about_ring(const Reach& reach, const Request& request,
     if (!text) return tell_failure(text.error(), false);
     print_text(*text);
     if (render == ring_text && !reach.json) print_text(replication_line(client, reach));
-    return render == outage_text && !is_safe(answer->body) ? failed : done;
+    return render == outage_text ? stop_exit_code(answer->body) : done;
   });
 }
 
